@@ -117,10 +117,10 @@ type Compared = Pick<ClusterConfig, 'backup' | 'services'>;
 
 /** Describes each difference with its old and new value, without secrets. */
 export function backupChanges(before: Compared, after: Compared): readonly string[] {
-  const [wasOmitted, isOmitted] = [omittedGuests(before), omittedGuests(after)];
+  const [wasOmitted, isOmitted] = [new Set(omittedGuests(before)), new Set(omittedGuests(after))];
   const guests = [...guestsOf(after).keys()].flatMap((name) => {
-    if (wasOmitted.includes(name) === isOmitted.includes(name)) return [];
-    return `${name} is ${isOmitted.includes(name) ? 'omitted from' : 'included in'} the scheduled backups`;
+    if (wasOmitted.has(name) === isOmitted.has(name)) return [];
+    return `${name} is ${isOmitted.has(name) ? 'omitted from' : 'included in'} the scheduled backups`;
   });
   return [...settingChanges(before.backup, after.backup), ...guests];
 }

@@ -114,7 +114,7 @@ function compareSiblings(
     return compareOne(previous, resource, agents);
   });
   const gone: Found = { ...NOTHING, stop: [...unmatched.values()].flat() };
-  return [gone, ...parts].reduce(merge, NOTHING);
+  return merge([gone, ...parts]);
 }
 
 function compareOne(before: ResourceConfig, after: ResourceConfig, agents: AgentRegistry): Found {
@@ -124,17 +124,17 @@ function compareOne(before: ResourceConfig, after: ResourceConfig, agents: Agent
   if (needsRestart(attributes, agent)) return { stop: [before], start: [after], reconfigure: [], changed };
   const inside = compareSiblings(before.children, after.children, agents);
   const same = changed.length === 0 && sameOperation(before, after);
-  return merge({ ...NOTHING, reconfigure: same ? [] : [after], changed }, inside);
+  return merge([{ ...NOTHING, reconfigure: same ? [] : [after], changed }, inside]);
 }
 
 const NOTHING: Found = { stop: [], start: [], reconfigure: [], changed: [] };
 
-function merge(one: Found, other: Found): Found {
+function merge(parts: readonly Found[]): Found {
   return {
-    stop: [...one.stop, ...other.stop],
-    start: [...one.start, ...other.start],
-    reconfigure: [...one.reconfigure, ...other.reconfigure],
-    changed: [...one.changed, ...other.changed],
+    stop: parts.flatMap(({ stop }) => stop),
+    start: parts.flatMap(({ start }) => start),
+    reconfigure: parts.flatMap(({ reconfigure }) => reconfigure),
+    changed: parts.flatMap(({ changed }) => changed),
   };
 }
 

@@ -21,6 +21,17 @@ export function guestsOf({ services }: Pick<ClusterConfig, 'services'>): Readonl
   return guests;
 }
 
+const byId = new WeakMap<ClusterConfig['services'], ReadonlyMap<string, ServiceConfig>>();
+
+export function serviceOfGuest(
+  config: Pick<ClusterConfig, 'services'>,
+  guest: string,
+): ServiceConfig | undefined {
+  const services = byId.get(config.services) ?? new Map(config.services.map((one) => [one.id, one]));
+  byId.set(config.services, services);
+  return services.get(guestsOf(config).get(guest)?.service ?? '');
+}
+
 function findGuests(services: ClusterConfig['services']): ReadonlyMap<string, KeptGuest> {
   const found = new Map<string, KeptGuest>();
   for (const { id, resources } of services) {

@@ -30,6 +30,7 @@ import { readingOf } from './reading/read-as.ts';
 import { checkSharedStorage } from './resources/shared-storage.ts';
 import { redactProblems } from './secrets/redactor.ts';
 import { readRm } from './services/rm.ts';
+import { tooLongExpanded } from './size.ts';
 import { wrongRootHint } from './suggest.ts';
 
 export interface LoadResult {
@@ -114,6 +115,11 @@ function readCluster(
   checkSelfFencing(cluster, { nodes, quorum, watchdog }, problems);
   const bmcTimer = readBmcTimer(single(children.bmc_timer, problems), problems);
   const rm = readRm(together(children.rm, problems, RM), nodes, agents, readingOf(cluster), problems);
+  const expanded = tooLongExpanded(rm.services);
+  if (expanded !== undefined) {
+    problems.error(cluster, expanded, 'move long values into files or scripts');
+    return undefined;
+  }
   const notify = readNotify(children.notify, problems);
   const used = { nodes, services: rm.services };
   checkAddresses({ cluster, config: used, uses: fence.uses, agents, report: dangerous });

@@ -16,3 +16,18 @@ export function tooLong(bytes: number): string | undefined {
   const size = bytes < 10 * MIB ? (Math.ceil((bytes / MIB) * 100) / 100).toFixed(2) : Math.round(bytes / MIB);
   return `the file is ${size} MiB; the limit for cluster.xml is ${LONGEST_CONFIG / MIB} MiB`;
 }
+
+/** Defaults and references repeat a value in many services, and each copy between threads or nodes spells it out. */
+const LONGEST_EXPANSION = 64 * MIB;
+const ENTRY_BYTES = 8;
+
+/** Returns the error for services that are too large once their defaults and references are resolved, or undefined. */
+export function tooLongExpanded(services: readonly object[]): string | undefined {
+  let left = LONGEST_EXPANSION;
+  function fits(value: unknown): boolean {
+    left -= typeof value === 'string' ? value.length : ENTRY_BYTES;
+    return left >= 0 && (typeof value !== 'object' || value === null || Object.values(value).every(fits));
+  }
+  if (fits(services)) return undefined;
+  return `with their defaults and references, the services exceed ${LONGEST_EXPANSION / MIB} MiB`;
+}

@@ -1,7 +1,7 @@
 /** Determines what the services themselves provide, which a host therefore lacks while they run elsewhere. */
 import { IP } from '#src/agents/mapped/addresses.ts';
 import { parametersOf } from '#src/agents/mapped/mapped-type.ts';
-import { drbdResourcesOf, guestsOf, volumesOf } from '#src/config/guests.ts';
+import { drbdResourcesOf, guestsOf, serviceOfGuest, volumesOf } from '#src/config/guests.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { networkOf } from './networks.ts';
@@ -55,7 +55,7 @@ export function isBelow(mounts: readonly string[], item: HostItem): boolean {
 /** What the guest's service, and those that it depends on, set up before the guest starts. */
 export function providedFor(config: ClusterConfig, guest: string): Provided {
   const kept = guestsOf(config).get(guest);
-  const service = config.services.find(({ id }) => id === kept?.service);
+  const service = serviceOfGuest(config, guest);
   if (service === undefined) return 'anything';
   const own = startOrder(service);
   const others = resourcesBefore(service, config);

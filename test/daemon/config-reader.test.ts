@@ -1,4 +1,5 @@
 /** A long cluster.xml is parsed in a worker thread, with the same result as in the daemon's main thread. */
+import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { complete, parse, readForHost } from '#src/apps/daemon/config-reader.ts';
 import { questionsFor } from '#src/apps/daemon/host-text.ts';
@@ -37,4 +38,13 @@ test.each([10, 3_000])('lists the host requirements of %i services', async (serv
   expect(asked).toMatchObject({ node: 'n1', uses: [{}], secrets: ['from before'] });
   expect('wanted' in asked && asked.wanted).toHaveLength(services);
   expect(asked).toEqual(questionsFor({ text, name: 'cluster.xml', node: 'n1' }));
+});
+
+test('a short file that is slow to check has the same result', async () => {
+  const text = file(900).replace(/"s(\d+)" autostart="0"/g, '"s$1" depend="service:xy$1"');
+  expect(text.length).toBeLessThan(64 * 1024);
+  const pending = parse(text, 'cluster.xml');
+  const isImmediate = await Promise.race([pending.then(() => true), setImmediate(false)]);
+  expect(isImmediate).toBe(false);
+  expect(await pending).toEqual(readConfig({ text, name: 'cluster.xml' }));
 });

@@ -4,8 +4,10 @@ import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { match, parseRequest, readBody, textField } from '#src/api/request.ts';
+import { readBody } from '#src/api/body.ts';
+import { match, parseRequest, textField } from '#src/api/request.ts';
 import { createEventLog } from '#src/cluster/base/event-log.ts';
+import { textProblems } from '#src/cluster/guests/edit-rules.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import { firstProblems } from '#src/config/reading/problems.ts';
 import { LONGEST_CONFIG } from '#src/config/size.ts';
@@ -42,6 +44,33 @@ test('cluster.xml: size and nesting depth', () => {
   const deep = (depth: number): string => `${'<a>'.repeat(depth)}${'</a>'.repeat(depth)}`;
   expect(messages(deep(64))).toEqual([]);
   expect(messages(deep(65))).toEqual(['elements are nested more than 64 levels deep']);
+});
+
+test('cluster.xml: parsing stops at the first limit of the structure', () => {
+  const wide = (elements: number): string => `<a>${'<b/>'.repeat(elements - 1)}</a>`;
+  expect(messages(wide(100_000))).toEqual([]);
+  expect(messages(wide(1_000_000))).toEqual(['the file has more than 100000 elements']);
+  const element = `<b ${Array.from({ length: 100 }, (_, index) => `c${index}=""`).join(' ')}/>`;
+  expect(messages(`<a x="">${element.repeat(4_000)}</a>`)).toEqual([
+    'the file has more than 400000 attributes',
+  ]);
+  expect(messages(`${'<a>'.repeat(1_000_000)}<b c="" c=""/>`)).toEqual([
+    'elements are nested more than 64 levels deep',
+  ]);
+});
+
+test('cluster.xml: a long value is not multiplied', () => {
+  const services = Array.from(
+    { length: 100 },
+    (_, index) => `<service name="x${index}"><process name="x${index}"/></service>`,
+  );
+  const long = 'x'.repeat(MIB);
+  const defaults = `<resource-defaults><process command="${long}"/></resource-defaults>`;
+  expect(broken('</rm>', `${defaults}${services.join('')}</rm>`)).toEqual([
+    expect.stringContaining('the services exceed 64 MiB'),
+  ]);
+  const { problems } = parseXml(`<a><b name="${long}">${'<c d="" d=""/>'.repeat(1_000)}</b></a>`, 'f');
+  expect(problems.length).toBeLessThan(10);
 });
 
 test('messages of a check: errors first', () => {
@@ -99,6 +128,30 @@ test('requests: bodies, texts and lists of names', async () => {
   await expect(post('/v1/config/diff', file(7 * MIB + 1))).rejects.toThrow(
     'the limit for cluster.xml is 7 MiB',
   );
+});
+
+test('requests: the structure of a body', async () => {
+  const wide = (values: number): string => `{"x":[${'0,'.repeat(values - 2)}0]}`;
+  await readBody(request(wide(20_000)));
+  await expect(readBody(request(wide(20_001)))).rejects.toThrow('more than 20000 values');
+  const deep = (depth: number): string => `{"\\\\":${'['.repeat(depth - 1)}${']'.repeat(depth - 1)}}`;
+  await readBody(request(deep(32)));
+  await expect(readBody(request(deep(33)))).rejects.toThrow('nested more than 32 levels');
+  const text = '"[{,\\'.repeat(30_000);
+  expect(await readBody(request(JSON.stringify({ text })), { limit: MIB })).toEqual({ text });
+  const names = (count: number): object => ({ who: 'me', names: Array(count).fill('g') });
+  await post('/v1/guests/add', names(2_000));
+  await expect(post('/v1/guests/add', names(2_001))).rejects.toThrow('at most 2000 names');
+});
+
+test('a guest definition: elements and nesting depth', () => {
+  const problems = (content: string): string =>
+    textProblems('<domain/>', `<domain>${content}</domain>`).join();
+  expect(problems('<a/>'.repeat(14_999))).not.toContain('more than');
+  expect(problems('<a/>'.repeat(15_000))).toContain('more than 15000 elements');
+  const deep = (depth: number): string => `${'<a>'.repeat(depth - 1)}${'</a>'.repeat(depth - 1)}`;
+  expect(problems(deep(256))).not.toContain('more than');
+  expect(problems(deep(257))).toContain('nested more than 256 levels');
 });
 
 test('events: in memory, and in their file', async () => {

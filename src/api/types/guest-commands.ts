@@ -152,7 +152,7 @@ export const GuestAddResult = object({
 
 export type SeveralGuestsCommand = Fields<typeof severalGuestsFields>;
 export const severalGuestsFields = {
-  names: list(guestName, 'If empty, every guest that is not managed yet'),
+  names: names('If empty, every guest that is not managed yet', 2_000),
   domain: guestAddFields.domain,
   attributes: guestAddFields.attributes,
   dryRun: guestAddFields.dryRun,

@@ -62,7 +62,7 @@ export function count(description: string, max = Number.MAX_SAFE_INTEGER): Schem
   return described(v.message(schema, `must be a whole number from 0 to ${max}`), description);
 }
 
-export function names(description: string): Schema<readonly string[]> {
-  const schema = v.pipe(v.array(boundedText), v.maxLength(100));
-  return described(v.message(schema, 'must be an array of at most 100 names'), description);
+export function names(description: string, most = 100): Schema<readonly string[]> {
+  const schema = v.pipe(v.array(boundedText), v.maxLength(most));
+  return described(v.message(schema, `must be an array of at most ${most} names`), description);
 }

@@ -10,7 +10,7 @@ import { type Files, HostError, type Log } from '#src/host/ports.ts';
 import { toLedger } from '#src/membership/ledger.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
 import { checksum } from '#src/wire/checksum.ts';
-import { complete, parse } from './config-reader.ts';
+import { complete, parse, readAtStart } from './config-reader.ts';
 import { SettingsError } from './settings.ts';
 
 const OLD_CONFIG = '/etc/cluster/cluster.conf';
@@ -33,7 +33,9 @@ export async function openConfiguration(
   const store = createConfigStore(files, directory, log);
   await store.open();
   const activeText = await storedVersion(store.get, configRecord(toLedger(records))?.digest);
-  const file = await readFile(files, path, activeText?.text);
+  const file = await readFile(files, path, (text, name) =>
+    readAtStart({ text, name, restore: { inForce: activeText?.text, isNew: false } }),
+  );
   const first = activeText ?? file.configuration;
   if (first === undefined) throw new SettingsError(file.problems);
   if (file.hasSecrets === true) await restrict(files, log, path);
@@ -46,7 +48,7 @@ export async function openConfiguration(
     parse,
     complete: (text, name, current) => complete(text, name, current, true),
     withVersion,
-    readFile: (text) => readFile(files, path, text),
+    readFile: (activeText) => readFile(files, path, (text, name) => complete(text, name, activeText, false)),
     writeFile: (text) => writeFile(files, store, path, text),
   };
 }
@@ -68,11 +70,11 @@ async function storedVersion(
   digest: string | undefined,
 ): Promise<Configuration | undefined> {
   const text = digest === undefined ? undefined : await get(digest);
-  return text === undefined ? undefined : (await parse(text, 'cluster.xml')).configuration;
+  return text === undefined ? undefined : (await readAtStart({ text, name: 'cluster.xml' })).configuration;
 }
 
 /** Reads and validates cluster.xml. If the default file is missing, it falls back to cluster.conf. Never rejects. */
-async function readFile(files: Files, path: string, activeText: string | undefined): Promise<ReadFile> {
+async function readFile(files: Files, path: string, read: ConfigurationSource['parse']): Promise<ReadFile> {
   try {
     let name = path;
     let bytes = await files.read(path);
@@ -80,7 +82,7 @@ async function readFile(files: Files, path: string, activeText: string | undefin
       name = OLD_CONFIG;
       bytes = await files.read(OLD_CONFIG);
     }
-    if (bytes !== undefined) return complete(decodeText(bytes), name, activeText, false);
+    if (bytes !== undefined) return read(decodeText(bytes), name);
     const problem = `${path} does not exist. Create it (see cluster.xml.example), or use --config FILE`;
     return { configuration: undefined, problems: [problem] };
   } catch (error) {

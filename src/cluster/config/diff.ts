@@ -131,8 +131,9 @@ function namedChanges(
   after: readonly { readonly name: string }[],
 ): readonly string[] {
   const names = new Set([...before, ...after].map(({ name }) => name));
+  const byName = [before, after].map((list) => Map.groupBy(list, ({ name }) => name));
   return [...names].flatMap((name) => {
-    const [old, next] = [before, after].map((list) => list.find((one) => one.name === name));
+    const [old, next] = byName.map((all) => all.get(name)?.[0]);
     if (sameJson(old, next)) return [];
     const suffix = old === undefined ? ' is new' : next === undefined ? ' is removed' : '';
     return [`${what} ${name}${suffix}`];

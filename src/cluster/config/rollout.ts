@@ -10,6 +10,7 @@ import { type ChangingService, CONFIG_KEY, type ConfigRecord } from '#src/cluste
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Cancel } from '#src/host/ports.ts';
+import { createSharedRuns } from '#src/host/queue.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import type { LocalState, ServiceEntry } from '#src/resources/service-entry.ts';
@@ -78,6 +79,8 @@ export function createRollout(deps: RolloutDeps): Rollout {
   const busy = new Map<string, Promise<void>>();
   /** New services that failed to stop, with the nodes where they may be running and why. */
   const unclear = new Map<string, string>();
+  /** Hundreds of steps can complete together, and each evaluation examines all services. */
+  const shareAdvance = createSharedRuns<void>();
   let paused = false;
   let stopped = false;
   let timer: Cancel | undefined;
@@ -260,14 +263,18 @@ export function createRollout(deps: RolloutDeps): Rollout {
     return false;
   }
 
+  async function advance(): Promise<void> {
+    if (stopped) return;
+    deps.services().evaluate();
+    recheck();
+  }
+
   async function execute(change: ChangingService): Promise<void> {
     const again = await follow(change);
     busy.delete(change.service);
     if (stopped) return;
-    if (again) {
-      deps.services().evaluate();
-      recheck();
-    } else {
+    if (again) await shareAdvance(undefined, advance);
+    else {
       // Most waits end with a ledger change, but a node that did not respond or is not using the version yet has to
       // be polled.
       timer ??= deps.clock.after(RETRY_MS, () => {

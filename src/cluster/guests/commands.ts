@@ -23,6 +23,7 @@ import { parseFlag } from '#src/config/reading/attribute-values.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { find, readTree } from '#src/config/xml/tree.ts';
 import type { Files, Host } from '#src/host/ports.ts';
+import { eachInSlices, mapInSlices } from '#src/host/time-slices.ts';
 import { ignoredFeatures } from '#src/libvirt/cpu-features.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -161,25 +162,29 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     const isKept = ({ name }: HostGuest): boolean => name !== planned[0]?.name;
     const hosts = replies.map((host) => ({ ...host, guests: [...host.guests.filter(isKept), ...planned] }));
     // A guest can also be specified by its service name.
-    const asked = names.map((name) => [...services].find(([, { service }]) => service === name)?.[0] ?? name);
+    const byService = new Map([...services].toReversed().map(([name, { service }]) => [service, name]));
+    const asked = names.map((name) => byService.get(name) ?? name);
     const defined = hosts.flatMap(({ guests }) => guests.map(({ name }) => name));
     const recorded =
       facts === undefined ? [] : [...services.keys()].filter((name) => guestRecord(deps.ledger(), name));
     const all = asked.length > 0 ? asked : [...defined, ...recorded];
     const onlyUnmanaged = added !== undefined && asked.length === 0;
     const wanted = [...new Set(all)].filter((name) => !onlyUnmanaged || !services.has(name)).toSorted();
+    const found = new Map(
+      await mapInSlices(clock, wanted, (name) => [name, definedBy(name, hosts)] as const),
+    );
     // The only libvirt that has a guest may be that of a failed node.
     const stored = new Map<string, HostGuest>();
-    for (const name of wanted.filter((one) => services.has(one) && definedBy(one, hosts) === undefined)) {
+    for (const name of wanted.filter((one) => services.has(one) && found.get(one) === undefined)) {
       const definition = await deps.storedDefinition(name);
       if (definition !== undefined) stored.set(name, stoppedGuest(name, definition));
     }
     await Promise.all(
-      wanted.flatMap((name) => definedBy(name, hosts) ?? []).map(async (one) => facts?.recordEdit(one)),
+      wanted.flatMap((name) => found.get(name) ?? []).map(async (one) => facts?.recordEdit(one)),
     );
     const peers = await findPeers(deps.ports, deps.config());
     const guests = wanted.flatMap((name) => {
-      const { definition, runningCpu } = definedBy(name, hosts) ?? stored.get(name) ?? {};
+      const { definition, runningCpu } = found.get(name) ?? stored.get(name) ?? {};
       if (definition === undefined) return [];
       const kept = services.get(name);
       const attributes = kept?.resource.attributes ?? added?.attributes ?? {};
@@ -205,16 +210,20 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     const checkDisks = await deps.disks.checker();
     const conflicts = new Map<string, readonly GuestFinding[]>();
     // Of two new guests with the same disk, the earlier one is accepted, so a running guest comes first.
-    const isOff = (name: string): number =>
-      Number(hosts.every((host) => host.guests.every((one) => one.name !== name || one.state === 'off')));
+    const isOff = (name: string): number => Number((found.get(name)?.state ?? 'off') === 'off');
     const earlier = new Map<string, string>();
-    for (const name of wanted.toSorted((a, b) => isOff(a) - isOff(b))) {
-      const definition = definedBy(name, hosts)?.definition ?? '';
-      conflicts.set(name, await checkDisks(name, definition, earlier));
-      if (added !== undefined) earlier.set(name, definition);
-    }
+    await eachInSlices(
+      clock,
+      wanted.toSorted((a, b) => isOff(a) - isOff(b)),
+      async (name) => {
+        const definition = found.get(name)?.definition;
+        if (definition === undefined) return;
+        conflicts.set(name, await checkDisks(name, definition, earlier));
+        if (added !== undefined) earlier.set(name, definition);
+      },
+    );
     async function reportOn(name: string): Promise<GuestReport> {
-      const { definition = '' } = definedBy(name, hosts) ?? {};
+      const { definition = '' } = found.get(name) ?? {};
       const known = services.has(name) ? facts?.of(name) : undefined;
       const report = verdictOn(name, services.get(name)?.service ?? null, hosts, fits, {
         ...known,
@@ -231,7 +240,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     }
     // Concurrent predictions for many guests would make the reporter appear to hang.
     const reports: GuestReport[] = [];
-    for (const name of wanted) reports.push(await reportOn(name));
+    await eachInSlices(clock, wanted, async (name) => reports.push(await reportOn(name)));
     return {
       nodes: hosts.map(({ node, problem, absence, host = [] }) => ({
         node,

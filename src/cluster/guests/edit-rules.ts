@@ -13,13 +13,24 @@ import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { MAX_DEFINITION_SIZE } from './sync-context.ts';
 import { outdatedDisks } from './sync-rules.ts';
 
+/** A guest with hundreds of devices has about 3,000. */
+const MAX_ELEMENTS = 15_000;
+const MAX_LINES = 8;
+
 /** Returns one line for each reason why `edited` cannot replace `stored`. No message quotes a password. */
 export function textProblems(stored: string, edited: string): readonly string[] {
   if (edited.length > MAX_DEFINITION_SIZE)
     return [`the definition is larger than ${MAX_DEFINITION_SIZE / 1024} KiB`];
   let root: XmlNode | undefined;
   try {
-    root = parseTree(edited);
+    let elements = 0;
+    root = parseTree(edited, ({ line }) => {
+      if (++elements <= MAX_ELEMENTS) return true;
+      throw new XmlSyntaxError(
+        `the definition has more than ${MAX_ELEMENTS} elements; remove unused metadata`,
+        line,
+      );
+    });
   } catch (error) {
     if (!(error instanceof XmlSyntaxError)) throw error;
     return [`line ${error.line}: invalid XML: ${error.message.replace(/^\d+:\d+: /, '')}`];
@@ -35,6 +46,7 @@ export function textProblems(stored: string, edited: string): readonly string[] 
   });
   const passwords = descendants(root, 'graphics')
     .filter(({ attributes }) => attributes['passwd'] !== undefined)
+    .slice(0, MAX_LINES)
     .map(
       ({ line }) =>
         `line ${line}: console passwords are not stored in the definition. Remove passwd, and the console keeps its password. To change it, use virsh edit on the node that runs the guest`,
@@ -67,8 +79,6 @@ export function openConsoles(stored: string, edited: string, usage: UsageRecord 
     .filter((type) => ['vnc', 'spice'].includes(type) && !types(stored).includes(type))
     .map((type) => `the new ${type} console has no password. Set one with virsh edit`);
 }
-
-const MAX_LINES = 8;
 
 /**
  * Returns a prefix with the probable location of an error, because libvirt reports none. These are the lines with a value

@@ -24,6 +24,7 @@ import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
 import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import { createQueue } from '#src/host/queue.ts';
+import { mapInSlices } from '#src/host/time-slices.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { restrictMedia } from '#src/libvirt/private-media.ts';
 import { virshAt } from '#src/libvirt/virsh.ts';
@@ -112,6 +113,7 @@ const RECENT: Millis = 1_000;
 export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   const { node } = deps;
   const { clock, files } = node.ports;
+  const redacted = <T>(document: T): T => mapTexts(document, deps.configManager().redact);
   const self: Member = { id: node.self.id, incarnation: node.incarnation };
   const config = deps.config;
   const agreement = () => deps.membership().agreement;
@@ -368,12 +370,17 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
         : accept(request),
     texts: { storedDefinition, liveDefinition: (guest) => liveXml.get(guest) },
     // libvirt's messages quote the addresses of other hosts, which may contain passwords.
-    look: async (...args) => mapTexts(await commands.look(...args), deps.configManager().redact),
-    add: async (command) => mapTexts(await commands.add(command), deps.configManager().redact),
-    addSeveral: async (command) => mapTexts(await commands.addSeveral(command), deps.configManager().redact),
-    devices: async (name) => mapTexts(await commands.devices(name), deps.configManager().redact),
-    errorsOfChanged: async (next) =>
-      mapTexts(await commands.errorsOfChanged(next), deps.configManager().redact),
+    async look(...args) {
+      const { guests, ...rest } = await commands.look(...args);
+      return { ...redacted(rest), guests: await mapInSlices(clock, guests, redacted) };
+    },
+    add: async (command) => redacted(await commands.add(command)),
+    async addSeveral(command) {
+      const { results, ...rest } = await commands.addSeveral(command);
+      return { ...redacted(rest), results: await mapInSlices(clock, results, redacted) };
+    },
+    devices: async (name) => redacted(await commands.devices(name)),
+    errorsOfChanged: async (next) => redacted(await commands.errorsOfChanged(next)),
     waits: commands.waits,
     standbyInputs,
     standbyResults,

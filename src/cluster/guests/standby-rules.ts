@@ -1,7 +1,7 @@
 /** Determines the guests that a node may have to take over. */
 
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { guestsOf } from '#src/config/guests.ts';
+import { guestsOf, serviceOfGuest } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -9,8 +9,7 @@ import { awaitsRetryOn } from '#src/resources/rules/failed-starts.ts';
 import { runsElsewhere } from './sync-rules.ts';
 
 export function isEligible(config: ClusterConfig, guest: string, node: NodeId): boolean {
-  const kept = guestsOf(config).get(guest);
-  const service = config.services.find(({ id }) => id === kept?.service);
+  const service = serviceOfGuest(config, guest);
   return service !== undefined && mayRunOn(service, config, node);
 }
 

@@ -14,7 +14,7 @@ import {
   parseFlag,
   splitWords,
 } from './attribute-values.ts';
-import type { Problems } from './problems.ts';
+import { MOST_PROBLEMS, type Problems } from './problems.ts';
 
 const NAME_HELP = `use at most ${LONGEST_NAME} letters, digits and . _ - + @`;
 const LABEL_HELP = `use at most ${LONGEST_LABEL} printable characters`;
@@ -169,7 +169,9 @@ export function readAttributes(
       for (const found of element.attributes.values()) {
         if (known.has(found.name)) continue;
         const place = { at: found.nameAt, path: element.path };
-        const free = [...known].filter((name) => !element.attributes.has(name));
+        // A suggestion is expensive, and only the first problems are shown.
+        const candidates = problems.list.length > 2 * MOST_PROBLEMS ? [] : [...known];
+        const free = candidates.filter((name) => !element.attributes.has(name));
         const useful = free.filter((name) => {
           return rule.attributes[name]?.ignored === undefined && !name.startsWith('__');
         });

@@ -22,11 +22,21 @@ export interface Problems {
   readonly list: readonly ConfigProblem[];
 }
 
+/**
+ * Further problems of a severity are dropped beyond this many characters, because each of thousands of messages can quote
+ * the same long name. A problem is counted with a fixed share for its other fields.
+ */
+const MOST_CHARACTERS = 8 * 1024 * 1024;
+const FIXED_SHARE = 100;
+
 export function createProblems(file: string): Problems {
   const list: ConfigProblem[] = [];
+  const used = { error: 0, warning: 0 };
   const adder =
     (severity: ConfigProblem['severity'], structural = false) =>
     (place: Place, message: string, hint?: string, details?: Details): void => {
+      if (used[severity] > MOST_CHARACTERS) return;
+      used[severity] += FIXED_SHARE + place.path.length + message.length + (hint?.length ?? 0);
       const { line, column } = place.at;
       const problem = { severity, file, line, column, path: place.path, message, hint, ...details };
       list.push(structural ? { ...problem, structural: true } : problem);
@@ -46,7 +56,7 @@ export function sortProblems(problems: readonly ConfigProblem[]): readonly Confi
 }
 
 /** Limits the report, so that a mistake copied into every service does not fill the screen or the memory. */
-const MOST_PROBLEMS = 1_000;
+export const MOST_PROBLEMS = 1_000;
 
 /** Truncates the list, preferring errors over warnings, and appends the number of omitted problems. */
 export function firstProblems(problems: readonly ConfigProblem[]): readonly ConfigProblem[] {

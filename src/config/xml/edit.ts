@@ -37,7 +37,7 @@ export function editCluster(
 export function withVersion(text: string, version: number): string | undefined {
   const bom = text.startsWith('\uFEFF') ? '\uFEFF' : '';
   const body = text.slice(bom.length);
-  const edit = versionEdit(body, elementPlaces(body), version);
+  const edit = versionEdit(body, elementPlaces(body, true), version);
   return edit === undefined ? undefined : bom + apply(body, [edit]);
 }
 

@@ -11,7 +11,7 @@ import { MAX_SYNTAX_ERRORS, type SyntaxErrors, unhidden } from '#src/config/xml/
 import { ODD_BLANKS } from '#src/config/xml/syntax-errors/odd-characters.ts';
 import type { XmlElement } from './element.ts';
 import { createLocator, type Position } from './positions.ts';
-import { createTagStack, type TagStack } from './tags.ts';
+import { createTagStack, LimitExceeded, StopParsing, type TagStack } from './tags.ts';
 
 /** A corrupt file would cause one error per character, so only one per line is reported, for up to this many lines. */
 const GARBAGE_LIMIT = 20;
@@ -55,14 +55,16 @@ export function parseXml(text: string, file: string): XmlResult {
   const locate = createLocator(given);
   const read = (errors?: SyntaxErrors): Parsed => parse(given, locate, createProblems(file), errors);
   const first = read();
-  if (first.good)
-    return { root: first.tags.root(), problems: sortProblems([...problems.list, ...first.list]) };
+  if (first.good) return { root: first.tags.root(), problems: sortProblems(first.list) };
+  const errorsOf = (list: readonly ConfigProblem[]): XmlResult => ({
+    root: undefined,
+    problems: sortProblems(list).filter(({ severity }) => severity === 'error'),
+  });
+  if (first.isOverLimit) return errorsOf(first.list);
   const lineOf = (index: number): number => locate(index).line;
   const repaired = read(findSyntaxErrors(given, true, lineOf));
   const { tags, list } = repaired.tags.paired() ? repaired : read(findSyntaxErrors(given, false, lineOf));
-  const all = sortProblems([...problems.list, ...list]);
-  if (!tags.broken()) return { root: tags.root(), problems: all };
-  return { root: undefined, problems: all.filter(({ severity }) => severity === 'error') };
+  return tags.broken() ? errorsOf(list) : { root: tags.root(), problems: sortProblems(list) };
 }
 
 function refuse(text: string): { readonly message: string; readonly hint?: string } | undefined {
@@ -80,10 +82,8 @@ interface Parsed {
   readonly tags: TagStack;
   readonly list: readonly ConfigProblem[];
   readonly good: boolean;
+  readonly isOverLimit: boolean;
 }
-
-/** Thrown when further parsing cannot produce useful messages. */
-class StopParsing extends Error {}
 
 /**
  * Without `errors`, parsing stops at the first error. With `errors` (the result of findSyntaxErrors), those errors are
@@ -152,6 +152,7 @@ function parse(
     if (found.garbage) lines.add(at.line);
     problems.error({ at, path: tags.path() }, found.message, found.hint);
   });
+  let isOverLimit = false;
   try {
     parser.write(text);
     reportUpTo(Infinity);
@@ -161,9 +162,10 @@ function parse(
     } else tags.spoil();
   } catch (error) {
     if (!(error instanceof StopParsing)) throw error;
+    isOverLimit = error instanceof LimitExceeded;
     tags.spoil();
   }
-  return { tags, list: problems.list, good: errors === undefined && !tags.broken() };
+  return { tags, list: problems.list, good: errors === undefined && !tags.broken(), isOverLimit };
 }
 
 /**

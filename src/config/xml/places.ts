@@ -17,8 +17,13 @@ export interface ElementPlace {
   empty: boolean;
 }
 
-/** Returns all elements in text order. The text must be well-formed and must not start with a BOM. */
-export function elementPlaces(text: string): readonly ElementPlace[] {
+const PIECE = 4_096;
+
+/**
+ * Returns all elements in text order. The text must be well-formed and must not start with a BOM. With `onlyRoot`, the
+ * search ends soon after the start tag of the root, and the ends of the elements are not valid.
+ */
+export function elementPlaces(text: string, onlyRoot = false): readonly ElementPlace[] {
   const found: ElementPlace[] = [];
   const open: ElementPlace[] = [];
   let start = 0;
@@ -48,6 +53,9 @@ export function elementPlaces(text: string): readonly ElementPlace[] {
     place.after = parser.position;
     place.end = text.lastIndexOf('<', parser.position - 1);
   });
-  parser.write(text).close();
+  if (!onlyRoot) parser.write(text).close();
+  else
+    for (let at = 0; found.length === 0 && at < text.length; at += PIECE)
+      parser.write(text.slice(at, at + PIECE));
   return found;
 }

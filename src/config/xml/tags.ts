@@ -11,6 +11,14 @@ import type { Position } from './positions.ts';
 
 /** The maximum nesting depth. */
 export const XML_DEPTH_LIMIT = 64;
+/** 10,000 services with three resources each have 40,000 elements. */
+export const MAX_ELEMENTS = 100_000;
+export const MAX_ATTRIBUTES = 400_000;
+
+/** Thrown when further parsing cannot produce useful messages. */
+export class StopParsing extends Error {}
+/** Thrown after an exceeded limit has been reported. */
+export class LimitExceeded extends StopParsing {}
 
 /** `&#x10FFFF;` */
 const LONGEST_ENTITY = 10;
@@ -60,12 +68,18 @@ export function createTagStack(
   /** Self-closing elements. */
   const selfClosing = new WeakSet<XmlElement>();
   let closedAt = -1;
+  let [elements, attributes] = [0, 0];
 
   const path = (): string => stack.at(-1)?.path ?? '/';
   const fail = (place: Place, message: string, hint?: string): void => {
     if (!lost) problems.error(place, message, hint);
     broken = true;
   };
+
+  function exceed(place: Place, message: string, hint: string): never {
+    fail(place, message, hint);
+    throw new LimitExceeded();
+  }
 
   function mismatch(name: string, end: number): void {
     paired = false;
@@ -129,8 +143,20 @@ export function createTagStack(
     begin(name, index) {
       current = { name, attributes: new Map(), children: [], at: locate(index), path: `${path()}/${name}` };
       if (stack.length === 0) current.path = `/${name}`;
+      if (++elements > MAX_ELEMENTS)
+        exceed(
+          current,
+          `the file has more than ${MAX_ELEMENTS} elements`,
+          'remove unused services and resources',
+        );
     },
     attribute(name, value, end) {
+      if (++attributes > MAX_ATTRIBUTES && current !== undefined)
+        exceed(
+          current,
+          `the file has more than ${MAX_ATTRIBUTES} attributes`,
+          'move common resource attributes to <resource-defaults>',
+        );
       const quote = text[end - 1];
       const quoted = quote === '"' || quote === "'";
       const valueIndex = quoted ? text.lastIndexOf(quote, end - 2) + 1 : end - 1 - value.length;
@@ -162,14 +188,12 @@ export function createTagStack(
       else if (root === undefined) root = current;
       else refuseSecond(root, current);
       stack.push(current);
-      if (stack.length > XML_DEPTH_LIMIT && !lost) {
-        fail(
+      if (stack.length > XML_DEPTH_LIMIT)
+        exceed(
           current,
           `elements are nested more than ${XML_DEPTH_LIMIT} levels deep`,
           'close each element before the next one starts: <x .../>',
         );
-        lost = true;
-      }
     },
     close(started, end) {
       // The parser reports an end tag once for each element that it closes.

@@ -16,6 +16,9 @@ interface Open extends XmlNode {
   text: string;
 }
 
+/** libvirt's parser has the same limit. Recursive functions on a deeper tree could overflow the stack. */
+const MAX_DEPTH = 256;
+
 /** The message can quote the input. */
 export class XmlSyntaxError extends Error {
   readonly line: number;
@@ -42,7 +45,8 @@ export function parseTree(
   parser.on('opentag', ({ name, attributes }) => {
     const node: Open = { name, attributes: { ...attributes }, children: [], text: '', line: parser.line };
     if (keeps(node, stack)) (stack.at(-1)?.children ?? roots).push(node);
-    stack.push(node);
+    if (stack.push(node) > MAX_DEPTH)
+      throw new XmlSyntaxError(`elements are nested more than ${MAX_DEPTH} levels deep`, parser.line);
   });
   parser.on('closetag', () => {
     const node = stack.pop();
@@ -98,7 +102,6 @@ export function textAt(node: XmlNode | undefined, ...path: readonly string[]): s
 /** All elements with that name at any depth below `node`, in document order. */
 export function descendants(node: XmlNode | undefined, name: string): readonly XmlNode[] {
   const found: XmlNode[] = [];
-  // Recursion would overflow the call stack on a deeply nested document.
   const pending = node?.children.toReversed() ?? [];
   for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
     if (next.name === name) found.push(next);

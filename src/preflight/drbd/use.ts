@@ -45,9 +45,11 @@ interface Used {
 const LONGEST: Millis = 600_000;
 
 export function drbdUse({ config, service, resource, node }: Used, agents: AgentRegistry): DrbdUse {
-  const whole = (one: ServiceConfig): string => one.instanceOf ?? one.id;
   // The instances of a service run on one node each.
-  const instances = config.services.filter((one) => whole(one) === whole(service));
+  const instances =
+    service.instanceOf === undefined
+      ? [service]
+      : config.services.filter(({ instanceOf }) => instanceOf === service.instanceOf);
   const order = startOrder(service);
   const timing = agents.find(resource.type)?.timing;
   return {
