@@ -46,6 +46,8 @@ export interface Drills {
 const DRILL_WITHIN: Millis = 65 * 60_000;
 /** The processes of virtual machines and containers. */
 const WORKLOADS = '^(qemu-system|qemu-kvm|kvm$|lxc-start|containerd-shim|conmon|systemd-nspawn)';
+/** No guest or DRBD resource can have this name. */
+const FAILED = '/failed';
 
 export async function drillWatchdogs(
   { config, hosts, added, status }: Setup,
@@ -114,21 +116,29 @@ function question(name: string): string {
   return `Self-fencing requires a test of the watchdog. Reset ${name} now without a shutdown`;
 }
 
+/** Prints FAILED after an error or a timeout. Exit code 127 means that the program is not installed. */
+function query(command: string): string {
+  return `{ timeout 10 ${command} || [ $? = 127 ] || echo ${FAILED}; }`;
+}
+
 /** A failed inspection also prevents the reset. */
-async function whyNoReset(shell: Shell | undefined): Promise<string | undefined> {
+export async function whyNoReset(shell: Shell | undefined): Promise<string | undefined> {
   const facts = await (
     shell &&
     readFacts(shell, {
       unit: 'systemctl is-enabled picket',
       // libvirt also knows Xen's guests, which have no process.
-      guests: `timeout 10 virsh list --name | grep -vx -e '' -e Domain-0 -e ${STAND_IN}`,
+      guests: `${query('virsh list --name')} | grep -vx -e '' -e Domain-0 -e ${STAND_IN}`,
       processes: `grep -hE '${WORKLOADS}' /proc/[0-9]*/comm`,
-      drbd: 'timeout 10 drbdadm role all | grep ^Primary',
+      // drbdadm also fails on a host without resources, and drbdsetup only if the module is not loaded.
+      drbd: `[ ! -e /proc/drbd ] || ${query('drbdsetup status')} | grep -e '^[^ ]* role:Primary' -e ${FAILED}`,
     })
   )?.catch((error: unknown) => {
     if (!(error instanceof HostError)) throw error;
   });
   if (facts === undefined) return 'it cannot be inspected without an SSH login as root';
+  if (facts.guests.includes(FAILED)) return 'its guests cannot be listed; check virsh list there';
+  if (facts.drbd.includes(FAILED)) return 'its DRBD devices cannot be listed; check drbdsetup status there';
   if (facts.guests !== '' || facts.processes !== '') return 'it runs guests or containers';
   if (facts.drbd !== '') return 'it has a DRBD device in use';
   return facts.unit === 'enabled' ? undefined : 'picket.service is not enabled there';
