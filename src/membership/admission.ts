@@ -3,7 +3,7 @@ import type { Millis } from '#src/host/ports.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
 import type { Agreement } from './agreement.ts';
 import { sameIncarnation } from './epoch.ts';
-import { nodeRecord } from './ledger.ts';
+import { committedLedger, nodeRecord } from './ledger.ts';
 import type { PeerView } from './peer-view.ts';
 import type { Inability } from './requests.ts';
 import type { Incarnation, Member, NodeId } from './types.ts';
@@ -116,7 +116,12 @@ export function createAdmission(deps: AdmissionDeps): Admission {
   }
 
   function hasLeft(member: Member): boolean {
-    const record = nodeRecord(deps.agreement().ledger, member.id);
+    const agreement = deps.agreement();
+    // A view without the node would keep it from storing its own departure, so the coordinator waits for the commit.
+    const record = nodeRecord(
+      agreement.isCoordinator ? committedLedger(agreement) : agreement.ledger,
+      member.id,
+    );
     const left = record.standing === 'left' && sameIncarnation(record.incarnation, member.incarnation);
     const isMember = deps.agreement().view?.members.some(({ id }) => id === member.id) === true;
     return left && (isMember || deps.reportedState(member.id) !== 'member');

@@ -5,6 +5,7 @@ import { afterPeriod, type Cancel, type Clock, type Log, type Millis, type Rando
 import type { Admission, AdmissionDeps } from './admission.ts';
 import type { Detector } from './detector.ts';
 import { includesMember, sameIncarnation, sameMembers } from './epoch.ts';
+import { isExcluded } from './excluded.ts';
 import { committedLedger, nodeRecord } from './ledger.ts';
 import type { MembershipConfig, MembershipDelegate } from './membership-types.ts';
 import { isHeard } from './peer-machine.ts';
@@ -233,10 +234,11 @@ export function createProposer(deps: ProposerDeps): Proposer {
 
   /**
    * A node whose departure is recorded runs nothing and is about to exit. A view of its own would make it a member again,
-   * and would fence a coordinator that has left in the meantime.
+   * and would fence a coordinator that has left in the meantime. The other nodes may have stored that record first.
    */
   function hasLeft(): boolean {
     if (!deps.leaving() || deps.agreement().view === undefined) return false;
+    if (isExcluded(self.id, deps.agreement(), (id) => detector.peer(id, clock.now()))) return true;
     return nodeRecord(committedLedger(deps.agreement()), self.id).standing === 'left';
   }
 

@@ -12,6 +12,7 @@ import { whyPeerDepends } from '#src/cluster/quorum/held-peers.ts';
 import { indispensable, leaverWaits, type Stuck, stuckOn } from '#src/cluster/services/leavers.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
+import { isExcluded } from '#src/membership/excluded.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard, MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import { hasAbility, type PeerView } from '#src/membership/peer-view.ts';
@@ -116,9 +117,26 @@ export function createDeparture(deps: DepartureDeps): Departure {
     return result.ok ? undefined : `${id} could not be stopped: ${result.reason}`;
   }
 
-  /** Whether this node is recorded as left; on the coordinator, only when all members have stored that. */
+  /**
+   * Whether this node is recorded as left; on the coordinator, only when all members have stored that. A view without
+   * this node ends its own before the commit, and replaces it.
+   */
   function hasLeft(): boolean {
-    return nodeRecord(committedLedger(deps.membership().agreement), deps.self).standing === 'left';
+    const { agreement } = deps.membership();
+    return (
+      nodeRecord(isLeftBehind() ? agreement.ledger : committedLedger(agreement), deps.self).standing ===
+      'left'
+    );
+  }
+
+  function isLeftBehind(): boolean {
+    const membership = deps.membership();
+    return isExcluded(deps.self, membership.agreement, (id) => membership.peer(id));
+  }
+
+  function isIdle(): boolean {
+    const isStopped = deps.config().services.every(({ id }) => deps.local.localState(id) === 'stopped');
+    return isStopped && deps.lockspaces().here().length === 0;
   }
 
   async function leaveView(): Promise<string | undefined> {
@@ -134,12 +152,16 @@ export function createDeparture(deps: DepartureDeps): Departure {
         left ??= deps.clock.now();
         // This node knows that the record is committed when the coordinator's heartbeats show a view without this node.
         // A proposal with this node also ends the view, but would make it a member again.
-        const isExcluded = agreement.activeView === undefined && !agreement.isInProposal;
-        const alone = deps.coordinator() !== undefined || isExcluded;
+        const isOut = agreement.activeView === undefined && !agreement.isInProposal;
+        const alone = deps.coordinator() !== undefined || isOut;
         if (alone || deps.clock.now() - left > deps.config().heartbeat.deadtime) return undefined;
       } else left = undefined;
+      // The view may have ended because the other nodes have recorded the departure, which only the next one shows.
+      const isUndecided =
+        agreement.activeView === undefined && deps.clock.now() - lastView <= deps.config().heartbeat.deadtime;
+      if (!isUndecided && isLeftBehind() && isIdle()) return undefined;
       // A peer's disk may fail during the drain.
-      const obstacle = deps.recalled?.() ?? whyNeeded();
+      const obstacle = (isUndecided ? undefined : deps.recalled?.()) ?? whyNeeded();
       if (obstacle !== undefined && !hasLeft()) return obstacle;
       if (deps.clock.now() - lastView > viewTimeout) {
         deps.log.warn({}, 'no view to leave; stopping local services. The other nodes will fence this node');
@@ -278,6 +300,8 @@ export function createDeparture(deps: DepartureDeps): Departure {
     deps.membership().announce('leaving');
     const stays = deps.membership().usableView === undefined ? await stopAll() : await leaveView();
     if (stays !== undefined && !(await tooLate())) return stays;
+    // A node that announces itself as a member would be admitted again.
+    if (!leaving) deps.membership().announce('leaving');
     leaving = true;
     await takeDisksDown();
     // If a watchdog protects the devices, peers treat this announcement alone as proof that they are down.

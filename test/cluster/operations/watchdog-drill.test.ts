@@ -133,3 +133,9 @@ test('refuses a cluster without a watchdog', async () => {
   const reply = await asked(world, world.host(2).daemon?.reboots.drill({ node: 'node1', watchdog: true }));
   expect(reply).toMatchObject({ code: 'FAIL', message: expect.stringContaining('has no <watchdog>') });
 });
+
+test('a host with a slow disk is not readmitted before its drill', async () => {
+  const pair = await started();
+  pair.world.apply({ kind: 'disk', node: 1, mode: 'slow' });
+  expect(await drill(pair, 1, () => pair.world.apply({ kind: 'disk', node: 1, mode: 'ok' }))).toBeNull();
+});
