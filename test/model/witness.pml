@@ -44,8 +44,9 @@
 #define hasQuorum(n) (view[n] == TOGETHER || (view[n] == ALONE && (vote[n] || isIndependent(n))))
 
 /* Bit n of `independent` stands for the current boot of node n. */
-typedef Role { byte stamp; byte lastVote; byte independent };
-#define copy(to, from) to.stamp = from.stamp; to.lastVote = from.lastVote; to.independent = from.independent
+typedef Role { byte stamp; byte lastVote; byte nextVote; byte independent };
+#define copy(to, from) to.stamp = from.stamp; to.lastVote = from.lastVote; to.nextVote = from.nextVote; to.independent = from.independent
+#define isCommonVote(n, vote) (role[n].lastVote != 0 && (role[n].lastVote == vote || (role[n].nextVote != 0 && role[n].nextVote == vote)))
 
 Role role[2], merged, change;
 byte view[2], epoch[2], proof[2];
@@ -76,7 +77,7 @@ inline boot(n) {
 
 inline beginChange(lastVote_, independent_) {
   change.stamp = 8 * epoch[me] + (role[me].stamp / 8 == epoch[me] -> role[me].stamp % 8 : 0) + 1;
-  change.lastVote = lastVote_; change.independent = independent_; unstored = 3
+  change.lastVote = lastVote_; change.nextVote = 0; change.independent = independent_; unstored = 3
 }
 
 inline goAlone(n) { epoch[n]++; view[n] = ALONE; vote[n] = false }
@@ -89,6 +90,12 @@ end:
        me == 0 && epoch[0] < EMAX && epoch[1] < EMAX ->
        proposed = (epoch[0] > epoch[1] -> epoch[0] : epoch[1]) + 1;
        if :: role[0].stamp >= role[1].stamp -> copy(merged, role[0]) :: else -> copy(merged, role[1]) fi;
+       /* withNextVote. The model ignores `confirmedIn`, which only makes the rule stricter. */
+       if
+       :: role[0].lastVote != 0 && role[0].lastVote == role[1].lastVote && !role[0].independent && !role[1].independent ->
+          merged.nextVote = proposed; merged.stamp = 8 * proposed
+       :: else
+       fi;
        epoch[0] = proposed; epoch[1] = proposed; view[0] = PROMISED; view[1] = PROMISED;
        vote[0] = false; vote[1] = false; unstored = 0; isNeutral = false
      }
@@ -114,6 +121,7 @@ end:
 #endif
      }
   :: d_step { me == 0 && view[0] == TOGETHER && !unstored && isNeutral && vote[0] -> isNeutral = false; beginChange(epoch[0], 0) }
+  :: d_step { /* isRenewal */ me == 0 && view[0] == TOGETHER && !unstored && vote[0] && role[0].nextVote == epoch[0] -> beginChange(epoch[0], 0) }
   :: d_step { me == 0 && view[0] == TOGETHER && !unstored && isNeutral -> isNeutral = false; beginChange(0, 3) }
   :: d_step { /* The handover before a departure, which may be withdrawn afterward. */
        me == 0 && view[0] == TOGETHER && !unstored && isNeutral ->
@@ -137,8 +145,9 @@ end:
 #else
        :: vote[me] && proof[me] == LEFT && !((role[me].independent >> peer) & 1) -> role[me].lastVote = former[peer]
 #endif
-       :: else -> if :: role[me].lastVote != former[peer] || mayBeOutlived[me] -> role[me].lastVote = 0 :: else fi
+       :: else -> role[me].lastVote = (isCommonVote(me, former[peer]) && !mayBeOutlived[me] -> former[peer] : 0)
        fi;
+       role[me].nextVote = 0;
        if :: proof[me] != NONE -> mayBeOutlived[me] = false :: else fi
      }
   :: d_step { /* waive: an operator has verified that the peer is off */
@@ -147,7 +156,7 @@ end:
 #ifndef NO_SURVIVAL_CHECK
        mayBeOutlived[peer] = true;
 #endif
-       role[me].stamp = 8 * epoch[me]; role[me].lastVote = 0; role[me].independent = 1 << me; proof[me] = FENCED
+       role[me].stamp = 8 * epoch[me]; role[me].lastVote = 0; role[me].nextVote = 0; role[me].independent = 1 << me; proof[me] = FENCED
      }
 
   :: d_step { /* A device powers the peer off. */ view[me] == ALONE && hasQuorum(me) -> boot(peer); proof[me] = FENCED }
@@ -155,7 +164,7 @@ end:
 #ifdef NO_WITNESS_CHECK
        view[me] == ALONE && vote[me] && role[me].lastVote != 0 && !mayBeOutlived[me] ->
 #else
-       view[me] == ALONE && vote[me] && role[me].lastVote != 0 && role[me].lastVote == former[peer] && !mayBeOutlived[me] ->
+       view[me] == ALONE && vote[me] && isCommonVote(me, former[peer]) && !mayBeOutlived[me] ->
 #endif
        if :: !isIndependent(peer) -> runs[peer] = false; proof[peer] = NONE; endView(peer) :: else fi;
        proof[me] = FENCED
@@ -167,7 +176,7 @@ end:
   :: d_step { /* keepDeparture */
        view[me] == ALONE && vote[me] && proof[me] == NONE && leftIn[me] != 0 && leftIn[me] == former[peer] &&
 #ifndef KEEP_ANY_DEPARTURE
-       role[me].lastVote == former[peer] &&
+       isCommonVote(me, former[peer]) &&
 #endif
        !mayBeOutlived[me] -> proof[me] = LEFT
      }

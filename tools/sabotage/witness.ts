@@ -9,7 +9,7 @@ export const WITNESS: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/ledger/witness-role.ts',
-        find: 'return optional !== true || former.some(',
+        find: 'return role.optional !== true || former.some(',
         replace: 'return true || former.some(',
       },
     ],
@@ -39,8 +39,8 @@ export const WITNESS: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/quorum/role-rules.ts',
-        find: 'if (sameEpoch(peerVote, lastVote) &&',
-        replace: 'if (lastVote !== undefined &&',
+        find: 'if (isCommonVote(current, peerVote) &&',
+        replace: 'if (current.lastVote !== undefined &&',
       },
     ],
     seeds: 1,

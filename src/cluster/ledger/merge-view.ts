@@ -54,7 +54,7 @@ import { wasShutDownWithCluster, withCurrentShutdown } from './shutdown-record.t
 import { UPGRADED_KEY, upgradedNodes } from './upgrade.ts';
 import { votesOf } from './votes.ts';
 import { fencesItself, watchdogKey } from './watchdog-terms.ts';
-import { dependsOnWitness, isWitnessedPair } from './witness-role.ts';
+import { dependsOnWitness, isWitnessedPair, WITNESS_ROLE_KEY, withNextVote } from './witness-role.ts';
 
 /** The reason for fencing a node that is still responding. */
 export interface WhyFenced {
@@ -131,6 +131,8 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
     if (nodeRecord(base, id).standing === 'left' && base.has(watchdogKey(id)))
       changes.set(watchdogKey(id), null);
   if (given.isUpgraded) changes.set(UPGRADED_KEY, upgradedNodes(base, input.members, given.isUpgraded));
+  const role = isWitnessedPair(config) ? withNextVote(input.epoch, input.acceptances) : undefined;
+  if (role !== undefined) changes.set(WITNESS_ROLE_KEY, role);
   for (const [key, record] of fences(input, context, base)) changes.set(key, record);
   for (const service of context.config.services) {
     const known = serviceEntry(base, service.id);

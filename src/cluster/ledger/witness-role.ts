@@ -15,10 +15,11 @@
  */
 
 import type { ClusterConfig } from '#src/config/model.ts';
-import { sameEpoch } from '#src/membership/epoch.ts';
+import { sameJson } from '#src/host/json.ts';
+import { compareEpochs, sameEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Votes } from '#src/membership/quorum.ts';
-import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
+import type { Epoch, Ledger, Member, NodeId } from '#src/membership/types.ts';
 import { is, kindOfFields } from '#src/wire/record-kind.ts';
 import type { FormerHolder } from '#src/wire/witness-types.ts';
 import { votesOf } from './votes.ts';
@@ -38,7 +39,9 @@ export interface WitnessRole {
   readonly independent?: readonly string[];
   /** The peer cannot have continued alone as long as the witness's last vote for it went to this view. */
   readonly lastVote?: Epoch;
-  /** The boots in which a node has established that. */
+  /** A later view of both nodes, to which the vote may have moved before it could be recorded. See `withNextVote`. */
+  readonly nextVote?: Epoch;
+  /** The boots in which a node has established `lastVote`. */
   readonly confirmedIn?: readonly string[];
 }
 
@@ -53,6 +56,7 @@ export const ROLE_RECORD = kindOfFields<WitnessRole, Exclude<keyof WitnessRole, 
     waivable: is.optionalFlag,
     independent: is.optional(is.list(is.text)),
     lastVote: is.optional(is.epoch),
+    nextVote: is.optional(is.epoch),
     confirmedIn: is.optional(is.list(is.text)),
   },
   details: { unplugged: is.optional(is.number) },
@@ -106,8 +110,29 @@ export function mayBeIndependent(ledger: Ledger): boolean {
 
 /** Whether the node must still fence itself, given the former holders that the witness has reported with its vote. */
 export function dependsOnWitness(ledger: Ledger, node: NodeId, former: readonly FormerHolder[]): boolean {
-  const { optional, lastVote } = witnessRole(ledger);
-  return optional !== true || former.some((one) => one.node === node && sameEpoch(one.epoch, lastVote));
+  const role = witnessRole(ledger);
+  return role.optional !== true || former.some((one) => one.node === node && isCommonVote(role, one.epoch));
+}
+
+/** Whether a peer whose last vote went to that view cannot have continued alone. */
+export function isCommonVote({ lastVote, nextVote }: WitnessRole, vote: Epoch): boolean {
+  if (lastVote === undefined) return false;
+  return sameEpoch(vote, lastVote) || (sameEpoch(vote, nextVote) && compareEpochs(vote, lastVote) > 0);
+}
+
+/**
+ * The record for a new view of both nodes, if both have relied on the same vote in their current boots. The vote moves to
+ * that view before the move can be recorded, and a peer that dies in between could otherwise not be fenced by timeout.
+ */
+export function withNextVote(
+  nextVote: Epoch,
+  members: readonly { readonly member: Member; readonly ledger: Ledger }[],
+): WitnessRole | undefined {
+  const [role, other] = members.map(({ ledger }) => witnessRole(ledger));
+  if (role === undefined || members.length !== 2 || !sameJson(role, other)) return undefined;
+  const { optional, lastVote, independent, confirmedIn = [] } = role;
+  const isConfirmed = members.every(({ member }) => confirmedIn.includes(member.incarnation.boot));
+  return optional && lastVote && !independent && isConfirmed ? { ...role, nextVote } : undefined;
 }
 
 /** Whether the peer may have waived the witness before this boot, and this node has not ruled that out yet. */

@@ -18,7 +18,7 @@ import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import { hasAbility, type PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
-import { neutralRole, roleAlone, roleTogether, type TogetherFacts } from './role-rules.ts';
+import { isRenewal, neutralRole, roleAlone, roleTogether, type TogetherFacts } from './role-rules.ts';
 import type { QuorumWatch } from './watch.ts';
 
 export interface RoleKeeperDeps extends Pick<NodeContext, 'config' | 'clock' | 'membership' | 'emit'> {
@@ -53,15 +53,17 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
   const store = async (role: WitnessRole | null): Promise<boolean> =>
     !loop.stopped.aborted && agreement.replicate(new Map([[WITNESS_ROLE_KEY, role]]));
 
-  function witnessState({ heartbeat }: PeerView): TogetherFacts['witness'] {
-    if (watch.lacksWitness() || heartbeat?.lacksWitness === true) return 'unusable';
+  /** During a change of cluster.xml, the peer may still run without a witness. */
+  function hasNoWitness({ heartbeat }: PeerView): boolean {
+    return heartbeat?.race?.twoNode === true && !isIndependent(agreement.ledger, heartbeat.incarnation.boot);
+  }
+
+  function witnessState(seen: PeerView): TogetherFacts['witness'] {
+    if (watch.lacksWitness() || seen.heartbeat?.lacksWitness === true) return 'unusable';
     if (!watch.hasOwnVote())
       return clock.now() - votedAt > config().heartbeat.deadtime ? 'unusable' : 'unknown';
     votedAt = clock.now();
-    // During a change of cluster.xml, the peer may still run without a witness.
-    const hasNoWitness =
-      heartbeat?.race?.twoNode === true && !isIndependent(agreement.ledger, heartbeat.incarnation.boot);
-    return hasNoWitness ? 'unknown' : 'voted';
+    return hasNoWitness(seen) ? 'unknown' : 'voted';
   }
 
   async function together({ id }: NodeConfig): Promise<void> {
@@ -82,7 +84,10 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
       remaining,
     });
     if (sameJson(wanted, current)) return;
-    if (wanted.optional || current.optional) {
+    if (isRenewal(current, wanted, view.epoch) && !hasNoWitness(seen)) {
+      // The current record stays valid until the vote has moved.
+      if (wanted.lastVote === undefined) return;
+    } else if (wanted.optional || current.optional) {
       if (neutralSince === undefined) {
         if (!(await store(neutralRole(current, wanted)))) return;
         neutralSince = clock.now();

@@ -1,5 +1,6 @@
 /** Decides the next value of the record in ledger/witness-role.ts. */
-import type { WitnessRole } from '#src/cluster/ledger/witness-role.ts';
+import { isCommonVote, type WitnessRole } from '#src/cluster/ledger/witness-role.ts';
+import { sameJson } from '#src/host/json.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import type { Epoch, NodeStanding } from '#src/membership/types.ts';
 
@@ -41,6 +42,12 @@ export function neutralRole({ agreed, waivable }: WitnessRole, next: WitnessRole
   };
 }
 
+/** Whether the next record differs only in the vote of this view, which the current one already accepts. */
+export function isRenewal(current: WitnessRole, next: WitnessRole, epoch: Epoch): boolean {
+  if (!sameEpoch(current.nextVote, epoch) || !isCommonVote(current, epoch) || next.independent) return false;
+  return sameJson(neutralRole(current, current), neutralRole(next, next)) && next.optional === true;
+}
+
 /** For a view with both nodes. */
 export function roleTogether({
   epoch,
@@ -63,7 +70,7 @@ export function roleAlone(
   current: WitnessRole,
   { boot, isOptional, peerVote, mayBeOutlived, peer }: AloneFacts,
 ): WitnessRole {
-  const { optional, agreed, waivable, lastVote, confirmedIn = [] } = current;
+  const { optional, agreed, waivable, confirmedIn = [] } = current;
   const isDown = peer.standing === 'fenced' || peer.standing === 'left';
   const kept = current.independent ?? [];
   const becomesIndependent = isOptional && agreed && isDown && !kept.includes(boot);
@@ -75,7 +82,7 @@ export function roleAlone(
     ...(independent.length > 0 && { independent }),
   };
   if (peerVote === undefined) return role;
-  if (sameEpoch(peerVote, lastVote) && !mayBeOutlived) {
+  if (isCommonVote(current, peerVote) && !mayBeOutlived) {
     const isUnchanged = mayBeOutlived === undefined || confirmedIn.includes(boot);
     const boots = isUnchanged ? confirmedIn : [...confirmedIn, boot].slice(-BOOTS_KEPT);
     return { ...role, lastVote: peerVote, confirmedIn: boots };

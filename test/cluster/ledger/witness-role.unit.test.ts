@@ -11,6 +11,7 @@ import {
   unopposedBoots,
   votesWithout,
   type WitnessRole,
+  withNextVote,
   witnessRole,
 } from '#src/cluster/ledger/witness-role.ts';
 import type { Ledger, NodeStanding } from '#src/membership/types.ts';
@@ -43,6 +44,9 @@ test.each<[string, WitnessRole, lastVote: number, mayBeIndependent: boolean, fen
   ['the witness is required', {}, 6, false, true],
   ['the witness confirms the last vote', VOTED, 5, false, true],
   ['the peer has had a later vote', VOTED, 6, false, false],
+  ['the vote has moved to the next view of both nodes', { ...VOTED, nextVote: epoch(6) }, 6, false, true],
+  ['the peer has had a vote after that view', { ...VOTED, nextVote: epoch(6) }, 7, false, false],
+  ['only the next vote is recorded', { optional: true, nextVote: epoch(6) }, 6, true, false],
   ['no vote is recorded', { optional: true }, 5, true, false],
 ])('whether a timeout is a proof if %s', (_, role, vote, ...expected) => {
   const former = [
@@ -90,4 +94,22 @@ test.each<[string, object, WitnessRole, boolean]>([
 ])('how a record that %s is read, and whether it permits a waiver', (_, value, ...expected) => {
   const stored = ledger({ ...value });
   expect([witnessRole(stored), isWaivable(stored)]).toEqual(expected);
+});
+
+const CONFIRMED: WitnessRole = { ...VOTED, confirmedIn: [boot(1), boot(2)] };
+
+test.each<[string, readonly WitnessRole[], boolean]>([
+  ['both nodes rely on the same vote', [CONFIRMED, CONFIRMED], true],
+  ['one node is alone', [CONFIRMED], false],
+  ['the records differ', [CONFIRMED, INDEPENDENT], false],
+  ['a node is independent', Array(2).fill({ ...CONFIRMED, ...INDEPENDENT }), false],
+  ['a node has rebooted', Array(2).fill({ ...VOTED, confirmedIn: [boot(1)] }), false],
+])('whether the vote of a new view is accepted in advance if %s', (_, roles, isAccepted) => {
+  const members = roles.map((role, index) => ({
+    member: { id: index + 1, incarnation: incarnation(index + 1) },
+    ledger: ledger(role),
+  }));
+  expect(withNextVote(epoch(6), members)).toEqual(
+    isAccepted ? { ...CONFIRMED, nextVote: epoch(6) } : undefined,
+  );
 });
