@@ -42,6 +42,8 @@ test('shrinking keeps the necessary steps at their times', async () => {
 test.each([
   ['recommended 1 feeder:1', []],
   ['recommended 1 daemons/40', []],
+  ['recommended 3347 load witness-slow/10.8 +0.4 witness/14.4 +56 daemon-crash:1 +1.8 cords:1', []],
+  ['recommended 95220393 data-hangs:1 +9.4 cords:2/2', ['unproven-copy', 'requested-fence', 'split-brain']],
   ['recommended 1 cable +30 daemon:2', []],
   ['recommended 1143 switch/10.4 +37.4 crash:1 +4.8 daemon:2', []],
   ['recommended 1 daemon:2', ['lost-daemon']],

@@ -264,9 +264,7 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
       .flatMap(({ id }) => warningsOf(ledger(), id))
       .some(({ code, steps }) => code === 'drbd.disk-hung' && steps.some(isOffer));
     return possiblyComplete().filter(
-      (name) =>
-        offers.some(({ resource }) => resource === name) ||
-        (isPeerHung && copies.whyStale(name) !== undefined),
+      (name) => isPeerHung || offers.some(({ resource }) => resource === name),
     );
   }
 
