@@ -165,7 +165,7 @@ async function refuseFatalExport(context: Context, live: string): Promise<void> 
   const { qemu } = await qmp<{ qemu: { major: number; minor: number } }>(context, 'query-version', {});
   if (qemu.major * 100 + qemu.minor < 802)
     fail(
-      `QEMU ${qemu.major}.${qemu.minor} can crash during the backup of a disk with an I/O thread. Remove the iothread attributes with picket guest edit ${context.guest} and restart the guest, or upgrade to QEMU 8.2 or later`,
+      `QEMU ${qemu.major}.${qemu.minor} can crash during the backup of a disk with an I/O thread. Remove the iothread attributes with picket guest edit ${context.guest} and restart the guest, or upgrade to QEMU 8.2 or later. If its image was deleted, do not restart it; see "A deleted image" in docs/guests.md`,
     );
 }
 
