@@ -195,6 +195,8 @@ export interface MigrationTarget {
   readonly nodeName: string;
   /** Addresses of the node in cluster.xml, in order of preference. */
   readonly addresses: readonly string[];
+  /** The node is not a member, so it cannot be probed. */
+  readonly isAbsent?: true;
   /** Whether other machines may use the network to that address or host name. Never rejects. */
   readonly isShared?: (host: string) => Promise<boolean>;
   /** Tests the ports at the destination of the memory stream, and describes a blocked one. Never rejects. */
@@ -310,6 +312,8 @@ export interface Operation {
   readonly units?: readonly string[];
   /** With a migration from this host. */
   readonly switchover?: Switchover;
+  /** With `prepare`: the source of the migration. */
+  readonly arrivesFrom?: MigrationTarget;
   /** With `probe`: the target of a migration from this host that was in progress. */
   readonly leftFor?: MigrationTarget;
   /**

@@ -60,6 +60,8 @@ export interface Guests {
   hasLeft(service: string, node: number): boolean;
   /** With `paused`, the guest waits on the target until it is resumed. */
   migrate(run: Run, guest: Guest, target: string, manner: Manner, paused: boolean): void;
+  /** Starts or ends the process on the target that resumes the guest without a daemon (agents/vm/handover-guard.ts). */
+  setGuard(service: string, node: number, isRunning: boolean): void;
   /** Resumes a complete copy on that node, if there is one. */
   resume(service: string, node: number): void;
   /** Aborts the migration from the guest's node. */
@@ -108,6 +110,8 @@ const ORPHAN_MS = 6_700;
 /** The time until a source detects that its target is gone. */
 const KEEPALIVE_MS = 1_000;
 const STALL_POLL_MS = 200;
+/** The time that the guard leaves to the daemons, and the interval of its attempts. */
+const GUARD_MS = 2_000;
 /** The probability that a cut happens during the switchover, so that the source is unaware of a complete target. */
 const SPLIT_SWITCH = 0.5;
 
@@ -116,6 +120,7 @@ export function createGuests(parts: GuestParts): Guests {
   const jobs = new Map<string, Job>();
   const copies = new Map<string, Copy>();
   const left = new Set<string>();
+  const guards = new Set<string>();
   const keyOf = (service: string, node: number): string => `${service}@${node}`;
 
   function host(id: number): GuestHost | undefined {
@@ -138,6 +143,31 @@ export function createGuests(parts: GuestParts): Guests {
   function arrive({ guest, to, paused, manner }: Job, stale: boolean): void {
     if (paused && manner !== 'post-copy') copies.set(keyOf(guest.service, to), { of: guest, stale });
     else runOn(guest, to);
+  }
+
+  function resume(service: string, node: number): void {
+    const copy = copies.get(keyOf(service, node));
+    if (copy?.of === undefined) return;
+    if (copy.stale)
+      invariants.report(
+        'S6',
+        `${service} is resumed on node ${node} with memory that is older than its disks`,
+      );
+    runOn(copy.of, node);
+  }
+
+  /** The guard needs the source's libvirt for its proof. */
+  function guardHandover({ service, node: from }: Guest, to: number): void {
+    const key = keyOf(service, to);
+    const copy = copies.get(key);
+    const attempt = (): void => {
+      if (!guards.has(key) || copies.get(key) !== copy || !left.has(keyOf(service, from))) return;
+      const isStalled = [from, to].some((id) => host(id)?.paused === true);
+      if (isStalled || !parts.reaches(from, to) || !parts.reaches(to, from))
+        timeline.after(GUARD_MS, attempt);
+      else resume(service, to);
+    };
+    timeline.after(GUARD_MS, attempt);
   }
 
   /** Loses a guest during post-copy. Its remains on both hosts can never run again. */
@@ -225,6 +255,7 @@ export function createGuests(parts: GuestParts): Guests {
     }
     invariants.proven(service, from, resource);
     left.add(keyOf(service, from));
+    if (waits) guardHandover(job.guest, job.to);
     end(job, 0, '');
   }
 
@@ -248,16 +279,8 @@ export function createGuests(parts: GuestParts): Guests {
       return invariants.where(service).includes(node) ? undefined : 'the guest has already left the source';
     },
     hasLeft: (service, node) => left.has(keyOf(service, node)),
-    resume(service, node) {
-      const copy = copies.get(keyOf(service, node));
-      if (copy?.of === undefined) return;
-      if (copy.stale)
-        invariants.report(
-          'S6',
-          `${service} is resumed on node ${node} with memory that is older than its disks`,
-        );
-      runOn(copy.of, node);
-    },
+    setGuard: (service, node, isRunning) => void guards[isRunning ? 'add' : 'delete'](keyOf(service, node)),
+    resume,
     migrate(run, guest, target, manner, paused) {
       const { service, resource, node } = guest;
       left.delete(keyOf(service, node));
@@ -288,6 +311,7 @@ export function createGuests(parts: GuestParts): Guests {
       if (job !== undefined && (job.guest.node === node || job.to === node))
         abortJob(job, 'operation failed');
       copies.delete(keyOf(service, node));
+      guards.delete(keyOf(service, node));
     },
     powerLost(node) {
       for (const job of [...jobs.values()]) {
@@ -303,7 +327,7 @@ export function createGuests(parts: GuestParts): Guests {
         if (from === node) leaveOrphan(job);
         else timeline.after(KEEPALIVE_MS, () => job.exit(1, 'End of file while reading data'));
       }
-      for (const known of [copies, left])
+      for (const known of [copies, left, guards])
         for (const key of known.keys()) if (key.endsWith(`@${node}`)) known.delete(key);
     },
   };

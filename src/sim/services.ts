@@ -32,6 +32,8 @@ export interface ServiceWorld {
   needsReset(node: number): boolean;
   /** Crashes a running service, or only that resource. */
   crash(service: string, node: number, resource?: string): void;
+  /** See Guests.setGuard. */
+  killGuard(service: string, node: number): void;
   /** Migrates a guest without Picket. Returns false if it is already migrating or the target has a copy. */
   migrateManually(service: string, node: number, to: number): boolean;
   /** Nodes on which a complete copy of the guest waits to be resumed. */
@@ -146,6 +148,7 @@ export function createServiceWorld(
   function prepare(run: Run, service: string, node: number): void {
     run.after(dice.between(5, 50), () => {
       const error = unitError(service, node);
+      guests.setGuard(service, node, error === undefined);
       run.exit(error === undefined ? 0 : 1, '', error);
     });
   }
@@ -268,6 +271,7 @@ export function createServiceWorld(
   }
 
   function pause(run: Run, service: string, node: number, resource: string): void {
+    guests.setGuard(service, node, false);
     if (invariants.setPaused(service, node, true, resource)) witness.paused(service, node);
     run.exit(0);
   }
@@ -317,7 +321,13 @@ export function createServiceWorld(
         return;
       }
       if (guests.hasCopy(service, node)) {
-        run.exit(1, '', 'paused (migrating)');
+        const isArriving = guests.isOnItsWay(service) && !guests.isNeeded(service, node);
+        run.exit(isArriving ? BUSY : 1, '', 'paused (migrating)');
+        return;
+      }
+      const isTargetAbsent = run.command.args[4] !== undefined;
+      if (isTargetAbsent && guests.hasLeft(service, node) && invariants.where(service).length === 0) {
+        run.exit(1, '', 'the guest does not run on the target');
         return;
       }
       if (isWithdrawn(service, node, resource)) {
@@ -326,6 +336,7 @@ export function createServiceWorld(
         run.exit(WITHDRAWN, '', WITHDRAWN_MESSAGE);
         return;
       }
+      guests.setGuard(service, node, false);
       const here = invariants.isActive(service, node, resource);
       if (here) witness.seenRunning(service, node);
       else witness.failed(service, node);
@@ -377,6 +388,7 @@ export function createServiceWorld(
       witness.cleanedUp(service, node);
       for (const resource of known.get(service) ?? []) invariants.proven(service, node, resource);
     },
+    killGuard: (service, node) => guests.setGuard(service, node, false),
     copiesOf: guests.waitingOn,
     starts,
     stops,
@@ -439,7 +451,9 @@ export const simAgent: Agent = {
   start: (operation) => change(operation, 'start'),
   stop: (operation) => change(operation, 'stop'),
   async monitor(operation) {
-    const outcome = await call(operation, operation.passive === true ? 'probe-passively' : 'monitor');
+    const { passive, leftFor } = operation;
+    const absentTarget = leftFor?.isAbsent && leftFor.nodeName;
+    const outcome = await call(operation, passive === true ? 'probe-passively' : 'monitor', absentTarget);
     if (outcome.kind !== 'exited') return { status: 'unknown', reason: outcome.kind, unresponsive: true };
     if (outcome.code === NOT_RUNNING)
       return {

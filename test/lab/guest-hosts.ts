@@ -224,7 +224,7 @@ function assemble(
     },
     status,
     async crashDaemon(node) {
-      const again = `kill -KILL $(cat /run/picketd.pid); setsid sh -c "$0" >>"$1" 2>&1 </dev/null &`;
+      const again = `kill -KILL $(cat /run/picketd.pid) 2>/dev/null; setsid sh -c "$0" >>"$1" 2>&1 </dev/null &`;
       const command = ['sh', '-c', again, daemonScript(lab, node), `${lab.directory}/nodes/${node}/rc.log`];
       const { code, stderr } = await lab.exec(node, command);
       if (code !== 0 || stderr !== '') throw new Error(`${node}: ${stderr}`);

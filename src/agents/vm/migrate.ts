@@ -4,7 +4,7 @@
  *
  * libvirt resumes the source whenever the reply to its last call to the target is lost, even if the target has the
  * complete guest. The guest therefore arrives paused, and is resumed only after the source is proven to be
- * destroyed by this migration. switchover.ts has the earliest such proof.
+ * destroyed by this migration. switchover.ts has the earliest such proof, and handover-guard.ts needs no daemon.
  */
 
 import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
@@ -164,6 +164,21 @@ export async function resumeOnTarget(guest: Guest, target: MigrationTarget): Pro
     why = answer.message;
   }
   return `the guest is paused on ${target.nodeName}, where libvirt does not respond: ${why}`;
+}
+
+/** Queries the target's libvirt in place of its daemon. Returns undefined if the guest runs there. */
+export async function whyNotOnTarget(guest: Guest, target: MigrationTarget): Promise<string | undefined> {
+  const { driver, operation, name } = guest;
+  const settings = migrationSettings(operation.resource.attributes, driver);
+  for (const { uri } of routesTo(target, settings, driver)) {
+    const limit = Math.min(QUERY_MS, guest.left() / 3);
+    const answer = await callVirsh(operation, uri, ['domstate', '--reason', name], limit);
+    if (answer.kind === 'silent') continue;
+    const state = answer.kind === 'done' ? answer.state : undefined;
+    if (state !== undefined && kindOf(state) === 'running') return undefined;
+    return `the guest is ${state === undefined ? 'missing' : stateText(state)} on ${target.nodeName}`;
+  }
+  return `the guest has left for ${target.nodeName}, where libvirt does not respond`;
 }
 
 /**

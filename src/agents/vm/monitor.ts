@@ -10,9 +10,9 @@ import { type GuestState, judgeOperatorStop, judgeState, kindOf, stateText } fro
 import { endMigration } from './end-migration.ts';
 import { type FullDisks, hasIoError } from './full-disk.ts';
 import { type Guest, isHere, type Observation } from './guest.ts';
-import { readHandoverNote, removeHandoverNote } from './handover-note.ts';
+import { dismissGuard, readHandoverNote, removeHandoverNote } from './handover-note.ts';
 import { livenessCheck } from './liveness-check.ts';
-import { discardOnTarget, resumeOnTarget } from './migrate.ts';
+import { discardOnTarget, resumeOnTarget, whyNotOnTarget } from './migrate.ts';
 import { findQemu } from './qemu-process.ts';
 import { guestSettings } from './settings.ts';
 import { clearStalePause } from './stale-pause.ts';
@@ -38,7 +38,11 @@ export async function monitorGuest(
 ): Promise<MonitorResult> {
   const { operation } = guest;
   let observation = await guest.observe();
-  if (operation.passive === true) return judgePassively(guest, observation);
+  if (operation.passive === true) {
+    // After a failed migration, no other operation may follow on its target.
+    if (operation.migrationEnded === true && !guest.cancelled()) await dismissGuard(operation);
+    return judgePassively(guest, observation);
+  }
   if (hasIoError(observation)) {
     const waiting = await fullDisks.judge(guest);
     if (waiting !== undefined) return waiting;
@@ -51,7 +55,10 @@ export async function monitorGuest(
     observation = await guest.observe();
     result = await judge(guest, observation);
   }
-  if (operation.probe === true && result.status === 'not-running') return withHandover(guest, result);
+  if (operation.probe === true && result.status === 'not-running') {
+    await dismissGuard(operation);
+    return withHandover(guest, result);
+  }
   if (operation.probe === true && isHere(observation) && result.status !== 'unknown')
     await endHandover(guest);
   if (result.status !== 'running' || depth < DEEP_CHECK_DEPTH || observation.kind !== 'known') return result;
@@ -73,7 +80,11 @@ async function withHandover(guest: Guest, result: MonitorResult): Promise<Monito
   const note = await readHandoverNote(guest.operation);
   const source = note?.role === 'source' ? note : undefined;
   if (!result.migrated && !source?.gone) return result;
-  if (source !== undefined && coordinatorResumes) return { ...result, handover: source.guest };
+  if (source !== undefined && coordinatorResumes) {
+    const isUnobserved = leftFor?.isAbsent === true && source.guest === 'running';
+    const why = isUnobserved ? await whyNotOnTarget(guest, leftFor) : undefined;
+    return why === undefined ? { ...result, handover: source.guest } : { status: 'unknown', reason: why };
+  }
   // Older releases write no note. With them, a guest arrives paused only under Xen, and it was running before,
   // because Xen cannot migrate a paused guest.
   const isWaiting = source === undefined ? guest.driver.ownsGuests : source.guest === 'running';
@@ -140,6 +151,8 @@ function judgeKnown({ operation, name }: Guest, domain: GuestState): MonitorResu
   const result = (isExpected ? judgeOperatorStop(domain, name) : undefined) ?? judgeState(domain, name);
   const kind = operation.probe === true ? kindOf(domain) : undefined;
   if (kind === 'busy' || kind === 'source') return { ...result, status: 'unknown', migrating: true };
+  const isArriving = kind === 'copy' && ['migrating', 'starting up'].includes(domain.reason);
+  if (isArriving && operation.leftFor === undefined) return { ...result, migrating: true };
   // A guest whose memory is still on the source dies with the source, although libvirt may report it as running.
   // It can still write to its disks until it needs a missing page.
   if (kind !== undefined && domain.state === 'running' && domain.reason.startsWith('post-copy'))

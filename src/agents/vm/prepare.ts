@@ -8,7 +8,8 @@ import { xenMemory } from '#src/libvirt/xl.ts';
 import { findDefinition } from './definition.ts';
 import { kindOf, stateText } from './domain-state.ts';
 import { type Guest, openGuest, queryWithRetry } from './guest.ts';
-import { removeHandoverNote, writeHandoverNote } from './handover-note.ts';
+import { awaitHandover } from './handover-guard.ts';
+import { removeHandoverNote } from './handover-note.ts';
 import { guestSettings } from './settings.ts';
 
 const LIBVIRT_MS: Millis = 5_000;
@@ -28,7 +29,7 @@ export async function prepareGuest(operation: Operation): Promise<OperationResul
   // A source with an older release never confirms a handover. With a note, a guest that an operator had paused would
   // then be mistaken for a leftover copy and destroyed.
   await (operation.coordinatorResumes
-    ? writeHandoverNote(operation, { role: 'target' })
+    ? awaitHandover(guest, operation.arrivesFrom)
     : removeHandoverNote(operation));
   return { ok: true };
 }

@@ -12,7 +12,7 @@ import { checkCancel, checkDiscard } from './check-cancel.ts';
 import { kindOf } from './domain-state.ts';
 import { createFullDisks, hasIoError } from './full-disk.ts';
 import { connectionOf, type Observation, openGuest } from './guest.ts';
-import { removeHandoverNote } from './handover-note.ts';
+import { dismissGuard, removeHandoverNote } from './handover-note.ts';
 import { leasedDisk } from './leased-disk.ts';
 import { createLiveness } from './liveness.ts';
 import { migrateGuest, migrationTimeout } from './migrate.ts';
@@ -58,7 +58,10 @@ export function createVmAgent(): Agent {
       // The saved memory of a hung guest would still be hung after the next start.
       const stop = liveness.isHung(operation) ? withoutSnapshot(operation) : operation;
       liveness.forget(operation);
-      return catchHostError(async () => stopGuest(stop, await residents.has(operation)));
+      return catchHostError(async () => {
+        await dismissGuard(operation);
+        return stopGuest(stop, await residents.has(operation));
+      });
     },
     async monitor(operation, depth) {
       const guest = await openGuest(operation);
@@ -100,6 +103,7 @@ function savesMemory(attributes: Readonly<Record<string, string>>): boolean {
 
 async function controlGuest(operation: Operation, action: GuestAction): Promise<OperationResult> {
   if (action !== 'keep-paused') {
+    if (action === 'pause') await dismissGuard(operation);
     const guest = await openGuest(operation);
     const answer = await guest.call([action === 'pause' ? 'suspend' : 'resume', guest.name]);
     if (action === 'pause') {
@@ -109,11 +113,17 @@ async function controlGuest(operation: Operation, action: GuestAction): Promise<
       // of the guest would be paused too.
       return isIdle || isPaused(await guest.observe()) ? { ok: true } : failed(answer.message);
     }
-    if (answer.kind !== 'done') return failed(answer.message);
+    // The guard of the migration may have resumed the guest first.
+    if (answer.kind === 'silent' || (answer.kind === 'refused' && !isRunning(await guest.observe())))
+      return failed(answer.message);
     announceGuest(operation);
   }
   await removeHandoverNote(operation);
   return { ok: true };
+}
+
+function isRunning(observation: Observation): boolean {
+  return observation.kind === 'known' && kindOf(observation.domain) === 'running';
 }
 
 /** Whether the guest stays paused until it is resumed. libvirt may end the other kinds of pause automatically. */

@@ -31,6 +31,7 @@ import type { ShutdownDeadline } from '#src/cluster/operations/shutdown/deadline
 import { createServiceController } from '#src/cluster/services/controller.ts';
 import { createDrain } from '#src/cluster/services/drain.ts';
 import type { Perform } from '#src/cluster/services/migration-runner.ts';
+import { watchOrphanedMigrations } from '#src/cluster/services/orphaned-migrations.ts';
 import { createReturns } from '#src/cluster/services/returns.ts';
 import { headStartOf } from '#src/cluster/services/start-batches.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
@@ -218,6 +219,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
 
   const whySpared = createSparing({
     ...deps,
+    isDownInMigration: watchOrphanedMigrations({ ...deps, members, nodeName }),
     ledger: deps.currentLedger,
     nodeName,
     lost: fences.lost,

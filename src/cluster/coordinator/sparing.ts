@@ -19,7 +19,8 @@ import type { NodeId, View } from '#src/membership/types.ts';
 import { returnsTo } from '#src/resources/flapping.ts';
 import { isMigrating } from '#src/resources/rules/migrating.ts';
 import { isOnItsWay } from '#src/resources/rules/relations.ts';
-import { establishedState, mayRunOn, wantsStart } from '#src/resources/rules/service-record.ts';
+import { establishedState, wantsStart } from '#src/resources/rules/service-record.ts';
+import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
 export interface SparingDeps extends Pick<NodeContext, 'clock' | 'config' | 'log' | 'ledger' | 'nodeName'> {
   readonly view: View;
@@ -28,6 +29,8 @@ export interface SparingDeps extends Pick<NodeContext, 'clock' | 'config' | 'log
   readonly services: Pick<ServiceController, 'index' | 'entry' | 'ranks' | 'stopWaits'>;
   readonly unready: ClusterPrerequisites['unready'];
   readonly isGuest: (service: ServiceConfig) => boolean;
+  /** See orphaned-migrations.ts. */
+  readonly isDownInMigration: (service: string, entry: ServiceEntry) => boolean;
   readonly isShuttingDown: () => boolean;
   /** Whether an operator has restricted starts, which a fence would not change. */
   readonly areStartsRestricted: () => boolean;
@@ -103,8 +106,7 @@ export function createSparing(deps: SparingDeps): (node: NodeId) => string | und
       // A restart in place does not wait for the lost nodes.
       return targets.length > 0 && !targets.includes(returnsTo(entry));
     }
-    // A migrating guest would stay paused on its target.
-    if (isMigrating(entry)) return mayRunOn(entry).some((id) => lost.includes(id));
+    if (isMigrating(entry)) return deps.isDownInMigration(service.id, entry);
     if (entry.after === 'stop' || entry.after === 'disable') return false;
     if (!lost.includes(entry.owner)) return isStopBlocked(service, lost);
     const isInterrupted = isOnItsWay(entry) && establishedState(entry) !== 'started';

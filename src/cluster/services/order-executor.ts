@@ -92,12 +92,18 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
     return deps.agreement().obeys(from, epoch) ? undefined : 'not the coordinator of the active view';
   }
 
+  function probedTarget(node: NodeId): MigrationTarget | undefined {
+    const target = deps.target(node);
+    const isMember = deps.agreement().activeView?.members.some(({ id }) => id === node) !== false;
+    return isMember ? target : target && { ...target, isAbsent: true };
+  }
+
   async function execute({ service, operation, epoch, target }: PerformRequest): Promise<Reply> {
     if (operation === 'probe') {
       const entry = serviceEntry(deps.agreement().ledger, service);
       const target = entry?.owner === self ? entry.migration?.to : undefined;
       const found = await (entry?.state === 'migrating'
-        ? local.locate(service, target === undefined ? undefined : deps.target(target))
+        ? local.locate(service, target === undefined ? undefined : probedTarget(target))
         : local.probeAsOrdered(service));
       return { type: 'performed', epoch, ok: true, ...found };
     }
@@ -137,7 +143,10 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
       case 'lend':
         return local.lend(service);
       case 'prepare':
-        return local.prepare(service);
+        return local.prepare(
+          service,
+          deps.target(serviceEntry(deps.agreement().ledger, service)?.owner ?? 0),
+        );
       case 'migrate': {
         const target = deps.target(to);
         if (target === undefined) return Promise.resolve(unknownTarget(to));
@@ -244,9 +253,11 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
     if (here && !adopted.has(id)) local.adopt(id, entry.partial);
     if (here) adopted.add(id);
     else adopted.delete(id);
-    // A migration that the ledger no longer records is aborted, because its target is gone. libvirt may take minutes to
-    // detect that, and the service is not monitored until then.
-    if (entry.state !== 'migrating' || entry.migration?.canceled !== undefined) local.breakOff(id);
+    // A migration is aborted if its target is lost or gone. libvirt may take minutes to detect a dead host, and would
+    // move the guest to a host without a daemon.
+    const isTargetLost = nodeRecord(ledger, entry.migration?.to ?? self).standing === 'lost';
+    if (entry.state !== 'migrating' || entry.migration?.canceled !== undefined || isTargetLost)
+      local.breakOff(id);
     // A service that this node does not own is released. It is not monitored here, so a report could otherwise still
     // show it as running after it has stopped.
     if (!mayRunOn(entry).includes(self)) local.release(id);

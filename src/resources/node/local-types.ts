@@ -60,7 +60,7 @@ export interface LocalServices {
   /** On the source of a migration, grants the target access to the service's storage. Never rejects. */
   lend(serviceId: string): Promise<TreeResult>;
   /** Prepares an incoming live migration. The service is `may-run` until the next stop or probe. Never rejects. */
-  prepare(serviceId: string): Promise<TreeResult>;
+  prepare(serviceId: string, source?: MigrationTarget): Promise<TreeResult>;
   /**
    * Migrates the running service to a prepared node. Regardless of the result, only probes of both nodes determine
    * where it runs. A stop interrupts the migration. A result with `handover` precedes its end. Never rejects.

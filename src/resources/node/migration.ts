@@ -73,7 +73,7 @@ export function createLocalMigration<S extends Migrating>(deps: LocalMigrationDe
       if (!shared.ok) return treeFailure(`${resource.id}: ${shared.reason}`);
     }
     if (order.cancel.signal.aborted) return treeFailure(INTERRUPTED);
-    const result = await runner.prepare(guest, work);
+    const result = await runner.prepare(guest, work, order.progressed?.target);
     return result.ok ? { ok: true } : treeFailure(`${guest.id}: ${result.reason}`);
   }
 

@@ -24,7 +24,7 @@ export type OrderKind =
   | 'prepare'
   | 'migrate';
 
-/** The target of a migration and its progress callback. A `locate` reports no progress. */
+/** The other node of a migration, and the progress callback. Only a `migrate` reports progress. */
 export interface Progress {
   readonly target: MigrationTarget;
   readonly progress: (progress: MigrationProgress) => void;
@@ -41,7 +41,7 @@ export interface Order {
   readonly service: ServiceConfig | undefined;
   /** The priority with which the command waits for a `max_parallel` slot. */
   readonly priority: number;
-  /** Set for a `migrate`, and for the `locate` that follows it on the source. */
+  /** Set for a `prepare`, a `migrate`, and the `locate` that follows it on the source. */
   readonly progressed: Progress | undefined;
   /** The id of the command in the journal, which also marks its processes. */
   readonly id: string;

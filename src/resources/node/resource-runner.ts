@@ -65,7 +65,7 @@ export interface ResourceRunner {
   takeDown(service: string, resource: ResourceConfig): Promise<OperationResult>;
   checkPrerequisites(service: string, resource: ResourceConfig): Promise<Unready>;
   /** Prepares this node as the target of a migration. Fails for a type that cannot migrate. */
-  prepare(resource: ResourceConfig, work: Work): Promise<OperationResult>;
+  prepare(resource: ResourceConfig, work: Work, source?: MigrationTarget): Promise<OperationResult>;
   /** Migrates the resource away from this node. Fails for a type that cannot migrate. */
   migrate(resource: ResourceConfig, work: Work, progressed: Progress): Promise<OperationResult>;
   /** See Migration.control. Succeeds for a type that cannot migrate. */
@@ -272,11 +272,13 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       const overdue = (): Unready => unclear(`checking ${resource.id} timed out after ${seconds(CHECK_MS)}`);
       return within(clock, CHECK_MS, job, overdue).catch((error: unknown) => unclear(errorMessage(error)));
     },
-    prepare: async (resource, work) => {
+    prepare: async (resource, work, arrivesFrom) => {
       const migration = deps.registry.find(resource.type)?.migration;
       if (migration === undefined) return failure(`${resource.id} cannot migrate`, false);
       const { startTimeout } = await timing(work.service, resource);
-      return perform(resource, work, startTimeout, (marked) => migration.prepare(marked));
+      return perform(resource, work, startTimeout, (marked) =>
+        migration.prepare({ ...marked, ...(arrivesFrom && { arrivesFrom }) }),
+      );
     },
     migrate: async (resource, work, { target, progress, switchover }) => {
       const migration = deps.registry.find(resource.type)?.migration;

@@ -79,6 +79,7 @@ export function scriptLibvirt(
     return answer.code === undefined ? refused : { ...refused, refusal: answer.code };
   }
 
+  const launch: Commands['launch'] = async () => ({ pid: 0, startTicks: 0 });
   const notes = new Map<string, Uint8Array>();
   const files = {
     ...ports.files,
@@ -97,7 +98,7 @@ export function scriptLibvirt(
     nodeName: 'n1',
     clusterName: 'lab',
     runDirectory: '/nowhere',
-    ports: { clock, files, commands: { ...ports.commands, ...virshPorts(run).commands } },
+    ports: { clock, files, commands: { ...ports.commands, ...virshPorts(run).commands, launch } },
     log: SILENT,
     timeout: 165_000,
     cancel: new AbortController().signal,

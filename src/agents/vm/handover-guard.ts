@@ -1,0 +1,76 @@
+/**
+ * Resumes a guest that has arrived on this host if the daemons have not done so, because one of them is down or hung.
+ * libvirt completes a migration without them, so the guard is a separate process that outlives picketd.
+ *
+ * - The guard uses the same proof as a probe of the source, whose libvirt must report `shut off (migrated)`. It queries
+ *   the source only after the copy is complete, so that state cannot stem from an earlier migration.
+ * - It exits if the source has kept the guest, because the copy is then stale.
+ * - It acts only while the handover note of its own migration is unchanged. picketd changes the note before it pauses or
+ *   stops the guest, or reports it as stopped.
+ */
+import { errorMessage } from '#src/host/ports.ts';
+import { VIRSH_ENVIRONMENT } from '#src/libvirt/virsh.ts';
+import type { MigrationTarget } from '../agent.ts';
+import type { Guest } from './guest.ts';
+import { handoverNotePath, writeHandoverNote } from './handover-note.ts';
+import { routesTo } from './migrate-command.ts';
+import { migrationSettings } from './settings.ts';
+
+/**
+ * The arguments are the guest, the path and the text of the note, the local URI, and the URIs of the source. The first
+ * query of the source finds a guest that an operator has paused, which must stay paused.
+ */
+const SCRIPT = `
+guest=$1 path=$2 note=$3 here=$4
+shift 4
+call() { timeout 20 virsh --quiet --connect "$1" "$2" $3 --domain "$guest"; }
+awaited() { [ "$(cat "$path")" = "$note" ]; }
+settled() {
+  job=$(call "$1" domjobinfo)
+  case $?:$job in 124:* | *ounded*) return ;; esac
+  call "$1" domstate --reason
+}
+for source; do
+  state=$(call "$source" domstate --reason) && break
+done
+[ "$state" != 'paused (user)' ] || exit 0
+while sleep 1 && awaited; do
+  case $(settled "$here") in
+    'paused (migrating)' | 'paused (starting up)') continue ;;
+    paused*) ;;
+    *) continue ;;
+  esac
+  for source; do
+    case $(settled "$source") in
+      'shut off (migrated)') sleep 1 && awaited && call "$here" resume && exit ;;
+      running* | 'shut off'*) exit ;;
+    esac
+  done
+done`;
+
+/** Writes the target's handover note. A guard that cannot start does not prevent the migration. */
+export async function awaitHandover(guest: Guest, source: MigrationTarget | undefined): Promise<void> {
+  const { operation, driver, name, uri } = guest;
+  const note = { role: 'target', guard: operation.ports.clock.wall() } as const;
+  await writeHandoverNote(operation, note);
+  if (source === undefined) return;
+  const routes = routesTo(source, migrationSettings(operation.resource.attributes, driver), driver);
+  const args = [
+    name,
+    handoverNotePath(operation),
+    JSON.stringify(note),
+    uri,
+    ...routes.map((one) => one.uri),
+  ];
+  await operation.ports.commands
+    .launch({
+      // The next daemon would terminate a process with the operation's mark (src/resources/node/process-marks.ts).
+      file: '/usr/bin/env',
+      args: ['-u', 'PICKET_OPERATION', 'sh', '-c', SCRIPT, 'picket-handover', ...args],
+      env: VIRSH_ENVIRONMENT,
+      log: '/dev/null',
+    })
+    .catch((error: unknown) =>
+      operation.log.warn({ reason: errorMessage(error) }, 'cannot start the guard of the migration'),
+    );
+}
