@@ -123,6 +123,10 @@ test('requests: bodies, texts and lists of names', async () => {
   });
   await post('/v1/guests/look', names(100));
   await expect(post('/v1/guests/look', names(101))).rejects.toThrow('at most 100 names');
+  await post('/v1/backups/end-schedule', { target: 'x'.repeat(4_096) });
+  await expect(post('/v1/backups/end-schedule', { target: 'x'.repeat(4_097) })).rejects.toThrow(
+    'at most 4096',
+  );
   const file = (length: number): object => ({ text: 'x'.repeat(length) });
   await post('/v1/config/diff', file(7 * MIB));
   await expect(post('/v1/config/diff', file(7 * MIB + 1))).rejects.toThrow(

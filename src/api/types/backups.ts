@@ -1,6 +1,8 @@
 /** Backups run outside the daemon. These are the reports that it receives about them, and what the status shows. */
+import * as v from 'valibot';
 import {
   count,
+  described,
   duration,
   type Fields,
   flag,
@@ -18,7 +20,8 @@ import {
 } from './schema.ts';
 
 /** A target has at most one schedule, so it also identifies the schedule. */
-export const backupTarget = text(
+export const backupTarget = described(
+  v.message(v.pipe(v.string(), v.maxLength(4_096)), 'must be a string of at most 4096 characters'),
   'Where the backups are stored; credentials are removed before it is recorded',
 );
 

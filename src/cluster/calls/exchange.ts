@@ -16,11 +16,12 @@ import { NO_VIEW, result } from '#src/cluster/base/result.ts';
 import { conforms, invalidPath } from '#src/cluster/base/validation.ts';
 import { parseJson, sameJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { createTurns } from '#src/host/time-slices.ts';
 import { includesMember } from '#src/membership/epoch.ts';
 import type { Member } from '#src/membership/types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 
-export interface ExchangeDeps extends Pick<NodeContext, 'log' | 'membership'> {
+export interface ExchangeDeps extends Pick<NodeContext, 'clock' | 'log' | 'membership'> {
   readonly self: Member;
   readonly handlers: () => CallHandlers;
   readonly coordinator: () => object | undefined;
@@ -37,6 +38,7 @@ export function createExchange(
   send: (to: Member, request: Request, timeout: Millis) => Promise<Reply | Error>,
 ): Exchange {
   const { self, log } = deps;
+  const inTurn = createTurns(deps.clock);
   const view = () => deps.membership().agreement.activeView;
 
   async function run<Name extends CallName>(
@@ -59,14 +61,22 @@ export function createExchange(
     value: ArgumentOf<Name>,
     timeout = CALLS[name].timeout,
   ): Promise<ReplyOf<Name> | CallError> {
-    const argument = JSON.stringify(value);
-    let request: Request = { type: 'forward', command: name, argument };
-    if (CALLS[name].isConfigure) {
-      const epoch = view()?.epoch;
-      if (epoch === undefined) return new CallError('no-response', 'this node has not joined a view');
-      request = { type: 'configure', epoch, step: name, argument };
-    }
-    const response = await send(to, request, timeout === DEADTIME ? deps.deadtime() : timeout);
+    const epoch = view()?.epoch;
+    const { isConfigure } = CALLS[name];
+    if (isConfigure && epoch === undefined)
+      return new CallError('no-response', 'this node has not joined a view');
+    const sendWith = (argument: string): Promise<Reply | Error> =>
+      send(
+        to,
+        isConfigure && epoch !== undefined
+          ? { type: 'configure', epoch, step: name, argument }
+          : { type: 'forward', command: name, argument },
+        timeout === DEADTIME ? deps.deadtime() : timeout,
+      );
+    const encode = (): string => JSON.stringify(value);
+    const response = await (hasLongText(value)
+      ? inTurn(encode).then((argument) => inTurn(() => sendWith(argument)))
+      : sendWith(encode()));
     if (response instanceof Error) return new CallError('no-response', response.message);
     if (response.type === 'refused') return new CallError('no-response', response.reason);
     const reply = response.type === 'forwarded' ? parseJson(response.result) : undefined;
@@ -120,6 +130,14 @@ export function createExchange(
       return isCommand ? replyWith(result('INVAL', reason)) : refuse(reason);
     },
   };
+}
+
+const LONG_TEXT = 512 * 1024;
+
+/** Encoding a large cluster.xml for all members in one step would delay the heartbeats. */
+function hasLongText(argument: unknown): boolean {
+  const { text } = (argument ?? {}) as { readonly text?: unknown };
+  return typeof text === 'string' && text.length > LONG_TEXT;
 }
 
 function isCall(name: string): name is CallName {

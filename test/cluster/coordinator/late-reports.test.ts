@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { createClusterRpc } from '#src/cluster/calls/transport.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import type { Log } from '#src/host/ports.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 import { epoch, member, view } from '#test/membership/support/samples.ts';
 import { entry } from '#test/resources/service-samples.ts';
 
@@ -34,6 +35,7 @@ function coordinatorOf(number: number) {
     onProgress: never,
     onGuestReport: never,
     onLockspacesReport: never,
+    clock: manualClock(),
     log: silentLog,
     fence: never,
     deadtime: () => 5_000,
