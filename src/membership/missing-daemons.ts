@@ -9,7 +9,7 @@ import { MISSED_KEEPALIVES } from './peer-machine.ts';
 import type { NodeId } from './types.ts';
 
 export interface MissingDaemons {
-  heard(heartbeat: Pick<Heartbeat, 'sender' | 'incarnation' | 'unwritable' | 'servesNothing'>): void;
+  heard(heartbeat: Heartbeat): void;
   portClosed(peer: NodeId): void;
   keeperHeard(peer: NodeId, boot: string): void;
   /** Records any sign of the host on that link. */
@@ -42,7 +42,7 @@ export function createMissingDaemons(
 ): MissingDaemons {
   const peers = new Map<NodeId, Signs>();
   const keepers = new Map<NodeId, string>();
-  const daemons = new Map<NodeId, { readonly count: number; readonly heardAt: Millis }>();
+  const daemons = new Map<NodeId, { readonly last: Heartbeat; readonly heardAt: Millis }>();
   const respondedAt = new Map<string, Millis>();
   const began = now();
 
@@ -55,18 +55,21 @@ export function createMissingDaemons(
     void peers.set(peer, { boot, aliveAt: now(), missingAt: now() });
 
   function includes(peer: NodeId, boot: string | undefined): boolean {
+    if (hasGivenUp(daemons.get(peer)?.last)) return false;
     const signs = current(peer);
     // A daemon that has returned gets as long to rejoin as at startup.
     return signs !== undefined && signs.boot === boot && now() - signs.missingAt < 2 * initdead;
   }
 
   return {
-    heard({ sender, incarnation: { boot, count }, unwritable, servesNothing }) {
+    heard(last) {
+      const { sender, unwritable } = last;
+      const { boot, count } = last.incarnation;
       const before = current(sender)?.boot === boot ? current(sender) : undefined;
       // A daemon that keeps crashing may restart too quickly for a report of a closed port.
-      const hasRestarted = before !== undefined && daemons.get(sender)?.count !== count;
-      const cannotRejoin = unwritable === true && servesNothing !== true && includes(sender, boot);
-      daemons.set(sender, { count, heardAt: now() });
+      const hasRestarted = before !== undefined && daemons.get(sender)?.last.incarnation.count !== count;
+      daemons.set(sender, { last, heardAt: now() });
+      const cannotRejoin = unwritable === true && includes(sender, boot);
       if (hasRestarted || cannotRejoin) missing(sender, boot);
       else peers.set(sender, { boot, aliveAt: now(), missingAt: before?.missingAt ?? -Infinity });
     },
@@ -86,4 +89,15 @@ export function createMissingDaemons(
     keeperBoot: (peer) => (current(peer)?.boot === keepers.get(peer) ? keepers.get(peer) : undefined),
     includes,
   };
+}
+
+/** Whether the daemon reported that its services no longer work, or that it is stopping them without a view. */
+function hasGivenUp(last: Heartbeat | undefined): boolean {
+  const { state, view, contained, servesNothing } = last ?? {};
+  return (
+    state === 'left' ||
+    (state === 'leaving' && view === undefined) ||
+    contained === true ||
+    servesNothing === true
+  );
 }

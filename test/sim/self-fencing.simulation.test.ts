@@ -50,12 +50,14 @@ describe.each(NODES)('on host %i', (node) => {
     await passes(trial, node, { ...RECOMMENDED, withoutLease: node === 2 });
   });
 
-  test('a host whose daemon stays dead is reset before its guests start, if its BMC is unreachable', async () => {
+  test('a host without a daemon that an operator fences is reset before its guests start, if its BMC is unreachable', async () => {
     const trial: Trial = {
       name: 'picketd stays dead',
-      inject({ world, lan }) {
+      async inject({ world, lan, run }) {
         lan.set(`bmc${node}`, 'down');
         world.apply({ kind: 'kill-daemon', node, restart: false });
+        await run(20_000);
+        world.apply({ kind: 'fence', node: 3 - node, target: node, action: 'reboot' });
       },
       undo: ({ lan }) => lan.set(`bmc${node}`, 'forwarding'),
       own: { gap: 15_000, boots: true, moves: true },

@@ -18,10 +18,17 @@ async function breakDaemons(pair: VirtualPair, hosts: readonly string[]) {
   await onAll(pair, hosts, `systemctl kill --kill-whom=main -s KILL picket; sleep ${ABSENCE_S}`);
 }
 
-async function startDaemons(pair: VirtualPair) {
-  await onAll(pair, HOSTS, `rm -f ${DROP_IN}; systemctl daemon-reload`);
-  await onAll(pair, HOSTS, 'systemctl start picket');
+async function startDaemonsOn(pair: VirtualPair, hosts: readonly string[]) {
+  await onAll(pair, hosts, `rm -f ${DROP_IN}; systemctl daemon-reload`);
+  await onAll(pair, hosts, 'systemctl start picket');
 }
+
+const startDaemons = (pair: VirtualPair) => startDaemonsOn(pair, HOSTS);
+
+const isSpared = (pair: VirtualPair, host: string) =>
+  statusWhen(pair.lab, peerOf(host), 'the decision not to fence', ({ conditions = [] }) =>
+    conditions.some(({ code }) => code === 'fence.spared'),
+  );
 
 defineRowTests<VirtualPair>(
   [
@@ -34,24 +41,24 @@ defineRowTests<VirtualPair>(
     },
     {
       number: 11,
-      fault: 'a daemon stays down while the other host is in standby',
-      guest: 'migrates',
+      fault: 'a daemon stays down',
+      guest: 'stays',
       async inject(pair, host) {
-        await pair.shell(host, `picket standby ${host}`);
-        await statusWhen(pair.lab, host, 'the drain', ({ services }) =>
-          services.every(({ state, owner }) => state === 'started' && owner !== host),
-        );
-        await breakDaemons(pair, [peerOf(host)]);
-        await statusWhen(pair.lab, host, 'the decision not to fence', ({ conditions = [] }) =>
-          conditions.some(({ code }) => code === 'fence.spared'),
-        );
+        await breakDaemons(pair, [host]);
+        await isSpared(pair, host);
       },
-      async undo(pair, host) {
-        await startDaemons(pair);
-        await statusWhen(pair.lab, host, 'the peer to rejoin', ({ view }) => view?.members.length === 2);
-        // An emulated host that starts its daemon next to two guests can stall, which changes the view.
-        await pair.shell(host, `picket online ${host} || picket online ${host}`);
+      undo: startDaemons,
+    },
+    {
+      number: 11,
+      fault: 'both daemons stay down, and one of them returns first',
+      guest: 'stays',
+      async inject(pair, host) {
+        await breakDaemons(pair, HOSTS);
+        await startDaemonsOn(pair, [peerOf(host)]);
+        await isSpared(pair, host);
       },
+      undo: startDaemons,
     },
     {
       number: 11,

@@ -38,6 +38,8 @@ const EVENTS: Readonly<Record<string, readonly string[]>> = {
   "a host's networking is restarted": ['restart network of node1'],
   'picketd is killed': ['picketd of node1 dies'],
   'picketd stalls': ['picketd of node1 hangs', 'picketd of node1 resumes at 8s'],
+  'picketd stays down': ['picketd of node1 dies permanently'],
+  'picketd hangs': ['picketd of node1 hangs'],
   'libvirtd stalls': [],
   'a data disk hangs': [],
   'a data disk stalls for 90 s': [],

@@ -135,6 +135,10 @@ function afterVote(missing: readonly NodeId[], input: StartUpInput): string {
   const names = namesOf(missing, input);
   const isSameBoot = nodeRecord(ledger, self).incarnation?.boot === boot;
   const haveLeft = missing.every((id) => nodeRecord(ledger, id).standing === 'left');
+  const isRefusing = ({ id, refusedFor = Infinity }: PeerView): boolean =>
+    missing.includes(id) && refusedFor < config.heartbeat.deadtime;
+  if (isSameBoot && !haveLeft && input.peers.some(isRefusing))
+    return `the wait expires and the witness grants its vote (the guests on ${names} keep running, unless a service waits for its fence)`;
   return config.nodes.length === 2 &&
     haveLeft &&
     (isSameBoot || !missing.some((id) => wasShutDownWithCluster(ledger, id)))

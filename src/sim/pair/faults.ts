@@ -304,6 +304,19 @@ export const FAULTS: readonly Trial[] = [
     own: { gap: 4_000, moves: true },
     others: { gap: 4_000 },
   },
+  {
+    name: 'picketd stays down',
+    inject: applies((node) => ({ kind: 'kill-daemon', node, restart: false })),
+    undo: applies((node) => ({ kind: 'start-daemon', node })),
+    ...HARMLESS,
+  },
+  {
+    name: 'picketd hangs',
+    needs: { witness: true, watchdog: 'fallback', withoutLease: false },
+    inject: applies((node) => ({ kind: 'stop-daemon', node, ms: FOREVER })),
+    undo: ({ world }, node) => world.host(node).killDaemon(1_000),
+    ...HARMLESS,
+  },
 ];
 
 export function setDataDisk({ world }: Pair, node: number, dead: boolean): void {

@@ -163,7 +163,7 @@ test.for([
 );
 
 // This test runs alone, because on a busy machine the faults would last longer than the deadtime.
-test('with a lease, brief faults reset nothing, and a dead daemon resets its host in time', {
+test('with a lease, brief faults reset nothing, and a host without a daemon is reset on request', {
   ...LONG,
   concurrent: false,
 }, async (context) => {
@@ -193,8 +193,11 @@ test('with a lease, brief faults reset nothing, and a dead daemon resets its hos
   // Without its BMC, only the watchdog can end the service. The host must not rejoin after the reset.
   await lab.setReach('n2', 'silent');
   await lab.setBootDelay('n2', 'never');
-  const since = Date.now();
   await run(`touch /run/held; kill -KILL ${daemon}`);
+  await hosts.statusShows('n1', /n2 has lost its daemon, and is not being fenced/, WITHIN);
+  const since = Date.now();
+  // The command reports that the BMC does not respond, and the fence continues.
+  await hosts.picket('n1', 'fence', 'n2', '--yes');
   await failsOver(context, hosts, 'n2', since);
   await hosts.statusShows('n1', /Last fence: .*, self;/);
 });

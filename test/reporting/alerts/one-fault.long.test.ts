@@ -39,6 +39,8 @@ const CAUSES: Readonly<Record<string, RegExp | undefined>> = {
   'a system disk is full': /is full.* on NODE/,
   'picketd is killed': /^picketd on NODE exited unexpectedly/,
   'picketd stalls': /^NODE stalled/,
+  'picketd stays down': /^NODE has lost its daemon/,
+  'picketd hangs': /^NODE has lost its daemon/,
   'the witness fails': /the witness .* does not respond/,
   // Only a pair without a witness pings the router.
   'the router fails': /ping target 10\.20\.0\.254 does not respond/,
