@@ -201,13 +201,11 @@ test('a host is fenced if its daemon died while it was starting a guest', async 
 
 test('a host is fenced if its daemon has stopped the guests, but could not record its departure', async () => {
   const pair = await started(AS_IN_THE_GUIDE, withoutDrbd);
-  pair.world.apply({ kind: 'standby', node: 1, on: true, target: 1 });
-  await pair.run(20_000);
+  pair.world.host(2).killDaemon(1_000);
+  await pair.run(10_000);
   pair.world.apply({ kind: 'disk', node: 2, mode: 'read-only' });
   await pair.run(10_000);
   pair.world.apply({ kind: 'leave', node: 2 });
-  await pair.run(50_000);
-  pair.world.apply({ kind: 'standby', node: 1, on: false, target: 1 });
   await pair.until('the takeover', () => pair.world.where('service:guest2')[0] === 1, 120_000);
 });
 
