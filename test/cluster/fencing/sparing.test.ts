@@ -201,18 +201,21 @@ test('a host is fenced if its daemon died while it was starting a guest', async 
 
 test('a host is fenced if its daemon has stopped the guests, but could not record its departure', async () => {
   const pair = await started(AS_IN_THE_GUIDE, withoutDrbd);
-  pair.world.host(2).killDaemon(1_000);
-  await pair.run(10_000);
   pair.world.apply({ kind: 'disk', node: 2, mode: 'read-only' });
   await pair.run(10_000);
   pair.world.apply({ kind: 'leave', node: 2 });
   await pair.until('the takeover', () => pair.world.where('service:guest2')[0] === 1, 120_000);
 });
 
-test('a host that cannot write is fenced when its only guest crashes', async () => {
-  const pair = await started();
-  pair.world.apply({ kind: 'disk', node: 2, mode: 'read-only' });
-  await pair.run(10_000);
-  pair.world.apply({ kind: 'crash', service: 'service:guest2', resource: 'guest2' });
-  await pair.takesOver();
-});
+test.each([false, true])(
+  'a host that cannot write is fenced when its only guest crashes (daemon restart: %s)',
+  async (restarts) => {
+    const pair = await started();
+    if (restarts) pair.world.host(2).killDaemon(1_000);
+    await pair.run(5_000);
+    pair.world.apply({ kind: 'disk', node: 2, mode: 'read-only' });
+    await pair.run(10_000);
+    pair.world.apply({ kind: 'crash', service: 'service:guest2', resource: 'guest2' });
+    await pair.takesOver();
+  },
+);
