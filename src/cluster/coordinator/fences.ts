@@ -151,6 +151,7 @@ export function createViewFences(deps: ViewFencesDeps & Hooks): {
     askToFence: (member, order, timeout) => deps.rpc.fence(view, member, order, timeout),
     returned: (node) => deps.membership.couldJoin(node) && !mustBeFenced(node),
     cannotJoin(node) {
+      if (deps.membership.keeperBoot(node) !== undefined) return true;
       const peer = deps.membership.peer(node);
       const { contained, servesNothing } = peer?.heartbeat ?? {};
       return heardAs(peer) !== undefined && (contained === true || servesNothing === true);

@@ -184,6 +184,15 @@ test('a host is fenced for a guest that must start, but only if another node can
   await pair.takesOver();
 });
 
+test('a host with a keeper is not mistaken for one that is booting, when the guest of its rebooted peer waits', async () => {
+  const pair = await started();
+  await pair.loseDaemon();
+  pair.setBootTime(1, 30_000);
+  pair.world.apply({ kind: 'reset', node: 1 });
+  await pair.run(65_000);
+  expect(pair.outcome()).toEqual({ losses: [1, 1], servers: [1, 1] });
+});
+
 test('a host is fenced if its daemon died while it was starting a guest', async () => {
   const pair = await started();
   await pair.command('disable');

@@ -40,7 +40,7 @@ export interface FenceControllerDeps
   readonly delay: (node: NodeId) => Delay;
   /** See PowerUp.bootTimeLeft. */
   readonly bootTimeLeft?: (node: NodeId) => Millis;
-  /** Whether the node's heartbeats report that it cannot join and has no working service. It is then not booting. */
+  /** Whether the node's keeper responds, or its heartbeats report that it cannot join and has no working service. It is then not booting. */
   readonly cannotJoin?: (node: NodeId) => boolean;
   /** The check before the first power-off command. See FenceRequest. */
   readonly permit: (node: NodeId) => FenceRequest['permit'];
