@@ -20,19 +20,17 @@ export async function mapInSlices<Item, Result>(
   return results;
 }
 
-/** Like `mapInSlices`, for work that is asynchronous but may complete without ever waiting for an event. */
-export async function eachInSlices<Item>(
-  clock: Clock,
-  items: Iterable<Item>,
-  work: (item: Item) => Promise<unknown>,
-): Promise<void> {
+/**
+ * Returns the function to await between two steps of a computation. An asynchronous step needs that too, because it may
+ * complete without ever waiting for an event.
+ */
+export function startSlices(clock: Clock): () => Promise<void> {
   let began = clock.now();
-  for (const item of items) {
-    await work(item);
-    if (clock.now() - began < SLICE_MS) continue;
+  return async () => {
+    if (clock.now() - began < SLICE_MS) return;
     await pause(clock, 1);
     began = clock.now();
-  }
+  };
 }
 
 /** Runs `work`, and returns its result. Only the synchronous part of `work` belongs to the turn. */

@@ -3,7 +3,7 @@ import type { AgentRegistry } from '#src/agents/agent.ts';
 import { placeOfNode } from '#src/config/addresses/conflicts.ts';
 import { SENDMAIL } from '#src/config/alerts.ts';
 import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
+import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
@@ -29,55 +29,56 @@ export function collectRequirements(file: File, agents: AgentRegistry, node: num
   const isBrought = broughtBy(file.config.services.flatMap(startOrder));
   return [
     ...ownAddresses(file, node),
-    ...serviceRequirements(file.config, agents, node, resourcePlaces(file.cluster, agents)),
+    ...file.config.services.flatMap(
+      serviceRequirements(file.config, agents, node, resourcePlaces(file.cluster, agents)),
+    ),
     ...ofCluster(file).filter((one) => !isBrought(one)),
   ];
 }
 
-/** The requirements of the services that may run on the node. The periodic check has no use for positions. */
+/** Returns the function that lists what a service requires of the node. The periodic check has no use for positions. */
 export function serviceRequirements(
   config: ClusterConfig,
   agents: AgentRegistry,
   node: number,
   placeOf: PlaceOf = () => WHOLE_FILE,
-): readonly Requirement[] {
+): (service: ServiceConfig) => readonly Requirement[] {
   const resources = config.services.flatMap(startOrder);
   const isBrought = broughtBy(resources);
   const mounts = mountPointsOf(resources);
   const locked = lockspaceUses(config, agents);
-  return config.services
-    .filter((service) => mayRunOn(service, config, node))
-    .flatMap((service) => {
-      const before = resourcesBefore(service, config);
-      const hasMounts = mountPointsOf([...before, ...startOrder(service)]).length > 0;
-      let anything = before.some(mayProvideAnything);
-      let mayHaveRoute = before.some(mayAddRoute);
-      return startOrder(service).flatMap((resource) => {
-        const networks = (mayHaveRoute ? [] : networkOf(resource)).map((item) => ({
-          item,
-          attributes: ['address'],
-        }));
-        const own = [...wantsOf(resource), ...networks, ...lockspaceOf(locked.get(resource.id))]
-          .filter(({ item }) => !isBrought(item))
-          .map(
-            ({ item, attributes }): Requirement => ({
-              ...item,
-              ...(item.kind === 'drbd' &&
-                resource.type === 'drbd' && { use: drbdUse({ config, service, resource, node }, agents) }),
-              ...(item.kind === 'unit' && { provided: { mounts, anything } }),
-              by: `${resource.type} "${resource.name}"`,
-              resource: resource.id,
-              service: service.id,
-              place: placeOf(resource.id, ...attributes),
-              mayBeProvided: anything && !belongsToHost(item),
-              mayDangle: anything || hasMounts,
-            }),
-          );
-        anything ||= mayProvideAnything(resource);
-        mayHaveRoute ||= mayAddRoute(resource);
-        return own;
-      });
+  return (service) => {
+    if (!mayRunOn(service, config, node)) return [];
+    const before = resourcesBefore(service, config);
+    const hasMounts = mountPointsOf([...before, ...startOrder(service)]).length > 0;
+    let anything = before.some(mayProvideAnything);
+    let mayHaveRoute = before.some(mayAddRoute);
+    return startOrder(service).flatMap((resource) => {
+      const networks = (mayHaveRoute ? [] : networkOf(resource)).map((item) => ({
+        item,
+        attributes: ['address'],
+      }));
+      const own = [...wantsOf(resource), ...networks, ...lockspaceOf(locked.get(resource.id))]
+        .filter(({ item }) => !isBrought(item))
+        .map(
+          ({ item, attributes }): Requirement => ({
+            ...item,
+            ...(item.kind === 'drbd' &&
+              resource.type === 'drbd' && { use: drbdUse({ config, service, resource, node }, agents) }),
+            ...(item.kind === 'unit' && { provided: { mounts, anything } }),
+            by: `${resource.type} "${resource.name}"`,
+            resource: resource.id,
+            service: service.id,
+            place: placeOf(resource.id, ...attributes),
+            mayBeProvided: anything && !belongsToHost(item),
+            mayDangle: anything || hasMounts,
+          }),
+        );
+      anything ||= mayProvideAnything(resource);
+      mayHaveRoute ||= mayAddRoute(resource);
+      return own;
     });
+  };
 }
 
 function lockspaceOf(locks: LockspaceUse | undefined): readonly ResourceWant[] {

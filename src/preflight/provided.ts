@@ -95,7 +95,7 @@ export function resourcesBefore(
 ): readonly ResourceConfig[] {
   const found = new Set([service]);
   for (const { depend } of found)
-    for (const other of services) if (depend.includes(other.id)) found.add(other);
+    for (const other of depend.length === 0 ? [] : services) if (depend.includes(other.id)) found.add(other);
   return [...found].slice(1).flatMap(startOrder);
 }
 

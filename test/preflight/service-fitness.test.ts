@@ -10,7 +10,8 @@ import { checkRequirements } from '#src/preflight/service-fitness.ts';
 import { tempDirectory } from '#test/api/serve.ts';
 import { type PretendedHost, pretend } from './pretended-host.ts';
 
-const requirementsOf = (config: ClusterConfig, node: number) => serviceRequirements(config, agents, node);
+const requirementsOf = (config: ClusterConfig, node: number) =>
+  config.services.flatMap(serviceRequirements(config, agents, node));
 
 function resource(type: string, attributes: object, ...children: readonly object[]): object {
   return { id: `${type}:x`, type, name: 'x', attributes, children };

@@ -7,6 +7,7 @@ import type { ClusterConfig, ConfigProblem } from '#src/config/model.ts';
 import { createProblems } from '#src/config/reading/problems.ts';
 import { exposure } from '#src/config/secrets/secrets.ts';
 import type { Host } from '#src/host/ports.ts';
+import { mapInSlices } from '#src/host/time-slices.ts';
 import type { AskPorts } from '#src/preflight/ask-host.ts';
 import { checkHost, selectRequirements, withArea } from '#src/preflight/check-host.ts';
 import { serviceRequirements } from '#src/preflight/collect-requirements.ts';
@@ -47,13 +48,15 @@ export function createHostCheck(
 }
 
 export function createRequirementsCheck(
-  ports: AskPorts,
+  ports: AskPorts & Pick<Host, 'clock'>,
   node: number,
 ): NonNullable<NodeDeps['checkRequirements']> {
-  const known = new WeakMap<ClusterConfig, readonly Requirement[]>();
-  return (config, extra) => {
-    const requirements = known.get(config) ?? serviceRequirements(config, agents, node);
+  const known = new WeakMap<ClusterConfig, Promise<readonly (readonly Requirement[])[]>>();
+  return async (config, extra) => {
+    const requirements =
+      known.get(config) ??
+      mapInSlices(ports.clock, config.services, serviceRequirements(config, agents, node));
     known.set(config, requirements);
-    return checkRequirements(ports, requirements, extra);
+    return checkRequirements(ports, (await requirements).flat(), extra);
   };
 }

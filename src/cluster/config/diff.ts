@@ -11,6 +11,8 @@ import type { ServiceDelta } from '#src/config/delta.ts';
 import { duration, took } from '#src/config/elapsed-time.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { sameJson } from '#src/host/json.ts';
+import type { Clock } from '#src/host/ports.ts';
+import { startSlices } from '#src/host/time-slices.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { planChange } from './plan.ts';
 import { restartObjections } from './restart-parts.ts';
@@ -22,11 +24,20 @@ export interface DiffInput {
   readonly next: ReadFile;
   readonly ledger: Ledger;
   readonly agents: AgentRegistry;
+  readonly clock: Clock;
   /** See `restartObjections`. */
   readonly outdated?: readonly string[];
 }
 
-export function diffConfig({ inUse, running, next, ledger, agents, outdated }: DiffInput): ConfigDiff {
+export async function diffConfig({
+  inUse,
+  running,
+  next,
+  ledger,
+  agents,
+  outdated,
+  clock,
+}: DiffInput): Promise<ConfigDiff> {
   const from = { version: inUse.config.version, digest: inUse.digest };
   const { configuration, problems, errors = problems } = next;
   if (configuration === undefined)
@@ -35,7 +46,11 @@ export function diffConfig({ inUse, running, next, ledger, agents, outdated }: D
   const to = { version: config.version, digest };
   if (digest === inUse.digest)
     return { ok: true, from, to, problems, objections: [], services: [], others: [] };
+  const yieldIfDue = startSlices(clock);
+  const others = otherChanges(running, config);
+  await yieldIfDue();
   const plan = planChange(running, config, configRecord(ledger), ledger, agents);
+  await yieldIfDue();
   const objections = [
     ...(config.version > from.version
       ? []
@@ -52,7 +67,7 @@ export function diffConfig({ inUse, running, next, ledger, agents, outdated }: D
     problems,
     objections,
     services: plan.deltas.map((delta) => showService(delta, running, ledger)),
-    others: otherChanges(running, config),
+    others,
   };
 }
 

@@ -358,6 +358,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
         next,
         ledger: agreement.ledger,
         agents,
+        clock,
         outdated: outdated(next.configuration?.config),
       });
     },

@@ -37,14 +37,14 @@ export function blockedChange(
   id: string,
   entry: ServiceEntry | undefined,
 ): { readonly cause: string; readonly end: Advice } | undefined {
-  const change = record?.changing.find(({ service }) => service === id);
-  if (record === undefined || change === undefined || entry === undefined) return undefined;
+  if (record === undefined || entry === undefined) return undefined;
   const cause = (canceledMove(entry)?.at ?? -1) >= record.at ? canceledStop(entry) : undefined;
+  if (cause === undefined) return undefined;
+  const change = record.changing.find(({ service }) => service === id);
+  if (change === undefined) return undefined;
   const force =
     change.what === 'removed' ? picket('disable', id, '--force') : picket('restart', id, '--force');
-  return cause === undefined
-    ? undefined
-    : { cause, end: advise`the guest is off; to power it off, run: ${force}` };
+  return { cause, end: advise`the guest is off; to power it off, run: ${force}` };
 }
 
 function endOf(

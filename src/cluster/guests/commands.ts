@@ -23,7 +23,7 @@ import { parseFlag } from '#src/config/reading/attribute-values.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { find, readTree } from '#src/config/xml/tree.ts';
 import type { Files, Host } from '#src/host/ports.ts';
-import { eachInSlices, mapInSlices } from '#src/host/time-slices.ts';
+import { mapInSlices, startSlices } from '#src/host/time-slices.ts';
 import { ignoredFeatures } from '#src/libvirt/cpu-features.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -212,16 +212,14 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     // Of two new guests with the same disk, the earlier one is accepted, so a running guest comes first.
     const isOff = (name: string): number => Number((found.get(name)?.state ?? 'off') === 'off');
     const earlier = new Map<string, string>();
-    await eachInSlices(
-      clock,
-      wanted.toSorted((a, b) => isOff(a) - isOff(b)),
-      async (name) => {
-        const definition = found.get(name)?.definition;
-        if (definition === undefined) return;
-        conflicts.set(name, await checkDisks(name, definition, earlier));
-        if (added !== undefined) earlier.set(name, definition);
-      },
-    );
+    const yieldIfDue = startSlices(clock);
+    for (const name of wanted.toSorted((a, b) => isOff(a) - isOff(b))) {
+      const definition = found.get(name)?.definition;
+      if (definition === undefined) continue;
+      conflicts.set(name, await checkDisks(name, definition, earlier));
+      if (added !== undefined) earlier.set(name, definition);
+      await yieldIfDue();
+    }
     async function reportOn(name: string): Promise<GuestReport> {
       const { definition = '' } = found.get(name) ?? {};
       const known = services.has(name) ? facts?.of(name) : undefined;
@@ -240,7 +238,10 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     }
     // Concurrent predictions for many guests would make the reporter appear to hang.
     const reports: GuestReport[] = [];
-    await eachInSlices(clock, wanted, async (name) => reports.push(await reportOn(name)));
+    for (const name of wanted) {
+      reports.push(await reportOn(name));
+      await yieldIfDue();
+    }
     return {
       nodes: hosts.map(({ node, problem, absence, host = [] }) => ({
         node,

@@ -94,7 +94,8 @@ export async function applyStep(
   }
   if (losses.length > 0 && command.dropCopies !== true) return removalRefusal(losses);
 
-  const effects = diffConfig({
+  const effects = await diffConfig({
+    clock: deps.clock,
     inUse: current,
     running: withRunning(running, next.config),
     next: { configuration: next, problems: next.warnings },
