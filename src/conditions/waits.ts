@@ -315,7 +315,7 @@ export const WAITS = {
   },
   'disk.held': {
     area: 'disk',
-    meaning: 'A node is left out of the view because its disk refuses writes. It is not fenced.',
+    meaning: 'A node is left out of the view because its disk refuses writes or hangs. It is not fenced.',
     title: ({ node }) => `${node} is left out of the view until it can write to its disk`,
     impact: ({ node }) =>
       `services keep running, but none can move or fail over, and those on ${node} are not restarted`,

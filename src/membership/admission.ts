@@ -25,8 +25,6 @@ export interface AdmissionDeps {
   readonly isStarting: (peer: NodeId) => boolean;
   /** Whether the cluster is waiting for the peer's daemon to restart. */
   readonly held: (peer: NodeId) => boolean;
-  /** Whether the member is given more time for a ledger write that hangs. */
-  readonly awaitsDisk?: (peer: NodeId) => boolean;
   /** See Detector.steadySince. */
   readonly steadySince: (peer: NodeId) => Millis;
 }
@@ -146,8 +144,6 @@ export function createAdmission(deps: AdmissionDeps): Admission {
     unable(peer, askedAt, why, latest) {
       // A new daemon cannot reply for its predecessor. It has initdead to become ready.
       if (deps.isStarting(peer)) return;
-      // A disk that returns errors fails a request immediately.
-      if (latest - askedAt >= deps.warntime && deps.awaitsDisk?.(peer)) return void unable.delete(peer);
       const known = unable.get(peer);
       const since = Math.max(askedAt, waitingSince.get(peer) ?? askedAt, deps.steadySince(peer));
       const isUnrelated =

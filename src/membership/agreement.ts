@@ -127,7 +127,7 @@ export class Agreement {
     return applyChanges(this.ledger, this.#replicator?.pending ?? []);
   }
 
-  get disk(): Pick<DurableBox, 'checked' | 'isFull' | 'isUnwritable' | 'state'> {
+  get disk(): Pick<DurableBox, 'checked' | 'isFull' | 'isUnwritable' | 'pendingFor' | 'state'> {
     return this.#disk;
   }
 

@@ -23,8 +23,10 @@ export interface DurableBox {
   readonly knowsPast: boolean;
   /** The error from the last write or check, or undefined if both succeeded. */
   readonly problem: HostError | undefined;
-  /** Whether the disk refuses writes but otherwise works, unlike a disk that hangs or returns I/O errors. */
+  /** Whether the disk refuses writes or hangs, which need not affect the services. I/O errors are not included. */
   readonly isUnwritable: boolean;
+  /** The age of the write in progress, or 0. */
+  readonly pendingFor: Millis;
   readonly isFull: boolean;
   checked(check: DiskCheck): void;
   /**
@@ -47,6 +49,8 @@ export function createDurableBox(
   let knowsPast = initial.records.length > 0;
   let writes: Promise<void> = Promise.resolve();
   let problem: HostError | undefined;
+  let pendingSince: Millis | undefined;
+  const pendingFor = (): Millis => clock.now() - (pendingSince ?? clock.now());
   let check: DiskCheck = { isFull: false, failure: undefined };
 
   function withTimeout(write: Promise<void>): Promise<void> {
@@ -75,7 +79,11 @@ export function createDurableBox(
       return problem ?? check.failure;
     },
     get isUnwritable() {
-      return isRefusal(problem) || isRefusal(check.failure);
+      // The peers must learn of a hang before their request times out, or they would exclude this node.
+      return isRefusal(problem) || isRefusal(check.failure) || pendingFor() > 0.8 * deadtime;
+    },
+    get pendingFor() {
+      return pendingFor();
     },
     get isFull() {
       return check.isFull;
@@ -88,7 +96,12 @@ export function createDurableBox(
     update(change) {
       const done = writes.then(async () => {
         const next = change(state);
-        await store.save(next);
+        pendingSince = clock.now();
+        try {
+          await store.save(next);
+        } finally {
+          pendingSince = undefined;
+        }
         if (next.records !== state.records) ledger = toLedger(next.records);
         state = next;
         knowsPast ||= (next.view?.members.length ?? 0) > 1;

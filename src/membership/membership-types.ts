@@ -48,8 +48,8 @@ export interface MembershipDelegate
   toLeave?(): boolean;
   /** Whether storage on this node is waiting for a peer to be fenced. */
   awaitsFence?(): boolean;
-  /** Whether services use replicated disks. Their stall causes a ledger write, often through the same controller. */
-  replicatesDisks?(): boolean;
+  /** Whether a replicated disk hangs. Its services can then be restored only by a fence of this node. */
+  hasStalledDisk?(): boolean;
   /** See cluster/fencing/futile-hold.ts. */
   servesNothing?(): boolean;
   canReplace?(held: NodeId): boolean;

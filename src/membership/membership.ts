@@ -3,6 +3,7 @@
  *
  * Membership decides which nodes are in the view and maintains the ledger. The delegate acts on the view.
  */
+import { peerGrace } from '#src/config/membership/peer-grace.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
@@ -34,8 +35,8 @@ import { createVerdicts, type Verdicts } from './verdicts.ts';
 import { createReminding, type Reminding } from './view-reminder.ts';
 import { createViewless } from './viewless.ts';
 
-/** With the timeouts before and after it, this gives a disk controller about a minute for its reset. */
-const DISK_STALL_MS: Millis = 40_000;
+/** The time that a disk controller gets for its reset, in addition to the time for detecting the stall. */
+const DISK_STALL_MS: Millis = 45_000;
 
 export class Membership {
   readonly agreement: Agreement;
@@ -51,6 +52,7 @@ export class Membership {
   /** The nodes that have been in a view with this daemon. */
   readonly #met = new Set<NodeId>();
   #peerJoiningAt: Millis = -Infinity;
+  #ioWait = { since: 0, seenAt: -Infinity };
   readonly #admission: Admission;
   readonly #viewless = createViewless();
   readonly #sealer: Sealer;
@@ -175,7 +177,6 @@ export class Membership {
       reportedState: (peer) => this.#detector.peer(peer, ports.clock.now())?.heartbeat?.state,
       isStarting: (peer) => this.peer(peer)?.heartbeat?.ready === false,
       held: (peer) => this.held(peer) !== undefined,
-      awaitsDisk: (peer) => this.#awaitsDisk(peer),
       steadySince: (peer) => this.#detector.steadySince(peer, this.#now()),
     });
     const { clock } = ports;
@@ -405,7 +406,8 @@ export class Membership {
   get asksToBeHeld(): boolean {
     if (!this.agreement.disk.isUnwritable) return false;
     const { config, delegate } = this.#deps;
-    return delegate.awaitsFence?.() !== true || this.#now() - this.#peerJoiningAt < config.initdead;
+    if (this.agreement.disk.pendingFor > DISK_STALL_MS && delegate.hasStalledDisk?.() === true) return false;
+    return !this.#awaitsFence() || this.#now() - this.#peerJoiningAt < config.initdead;
   }
 
   /**
@@ -419,7 +421,7 @@ export class Membership {
     const isFutile =
       heartbeat.servesNothing === true || (!this.#met.has(id) && delegate.awaitsStart?.() === true);
     if (isFutile && delegate.canReplace?.(id) === true) return false;
-    return delegate.barred({ id, incarnation }) === undefined && delegate.awaitsFence?.() !== true;
+    return delegate.barred({ id, incarnation }) === undefined && !this.#awaitsFence();
   }
 
   /** See MissingDaemons.includes. */
@@ -457,14 +459,16 @@ export class Membership {
     this.#reminding.recheck();
   }
 
-  /** No view can form during this wait, so it ends if another member needs a failover. */
-  #awaitsDisk(peer: NodeId): boolean {
-    const { self, delegate } = this.#deps;
-    const { unstored, view } = this.peer(peer)?.heartbeat ?? {};
-    const others = this.agreement.view?.members.filter(({ id }) => id !== self.id) ?? [];
-    if (unstored === undefined || view !== undefined || delegate.replicatesDisks?.() !== true) return false;
-    if (this.#viewless.longer(peer, DISK_STALL_MS, this.#now())) return false;
-    return others.some(({ id }) => id === peer) && others.every(({ id }) => isHeard(this.peer(id)?.state));
+  /** A hold ends for suspended I/O only after the link or the disk has had its time to recover. It is checked once per keepalive. */
+  #awaitsFence(): boolean {
+    const { config, delegate } = this.#deps;
+    const now = this.#now();
+    const isWaiting = delegate.awaitsFence?.() === true;
+    const isContinued = isWaiting && now - this.#ioWait.seenAt < config.warntime;
+    this.#ioWait = { since: isContinued ? this.#ioWait.since : now, seenAt: isWaiting ? now : -Infinity };
+    if (!isWaiting) return false;
+    const areLinksUp = this.peers().every(({ links }) => links.every(({ up }) => up));
+    return now - this.#ioWait.since >= (areLinksUp ? DISK_STALL_MS : peerGrace(config.deadtime));
   }
 
   #moveSessions(): void {

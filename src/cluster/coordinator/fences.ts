@@ -41,7 +41,10 @@ export interface ViewFencesDeps
    * The ledger without the last change of the previous view, if it is uncertain whether all members stored that change.
    */
   readonly ledgerBeforeDoubt: Ledger | undefined;
-  readonly membership: Pick<Membership, 'peer' | 'couldJoin' | 'lacksDaemon' | 'keeperBoot' | 'membersSince'>;
+  readonly membership: Pick<
+    Membership,
+    'peer' | 'couldJoin' | 'lacksDaemon' | 'keeperBoot' | 'isHeldUnwritable' | 'membersSince'
+  >;
   readonly quorum: Pick<
     QuorumController,
     | 'verdict'

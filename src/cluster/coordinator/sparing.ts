@@ -24,7 +24,7 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
 export interface SparingDeps extends Pick<NodeContext, 'clock' | 'config' | 'log' | 'ledger' | 'nodeName'> {
   readonly view: View;
-  readonly membership: Pick<Membership, 'lacksDaemon' | 'keeperBoot'>;
+  readonly membership: Pick<Membership, 'lacksDaemon' | 'keeperBoot' | 'isHeldUnwritable'>;
   readonly lost: () => readonly NodeId[];
   readonly services: Pick<ServiceController, 'index' | 'entry' | 'ranks' | 'stopWaits'>;
   readonly unready: ClusterPrerequisites['unready'];
@@ -58,8 +58,10 @@ export function createSparing(deps: SparingDeps): (node: NodeId) => string | und
     return isPresent && clock.now() - (faults.get(fault) ?? 0) >= ms;
   }
 
-  function lacksDaemon(node: NodeId): boolean {
-    return membership.lacksDaemon(node, nodeRecord(deps.ledger(), node).incarnation?.boot);
+  /** A node that cannot write is lost instead of held if one of its services was in transition. */
+  function isRunning(node: NodeId): boolean {
+    const { incarnation } = nodeRecord(deps.ledger(), node);
+    return membership.lacksDaemon(node, incarnation?.boot) || membership.isHeldUnwritable(node);
   }
 
   const ownerOf = ({ id }: ServiceConfig): NodeId => services.entry(id)?.owner ?? 0;
@@ -110,7 +112,7 @@ export function createSparing(deps: SparingDeps): (node: NodeId) => string | und
     if (entry.after === 'stop' || entry.after === 'disable') return false;
     if (!lost.includes(entry.owner)) return isStopBlocked(service, lost);
     const isInterrupted = isOnItsWay(entry) && establishedState(entry) !== 'started';
-    const hasCrashed = establishedState(entry) === 'started' && !lacksDaemon(entry.owner);
+    const hasCrashed = establishedState(entry) === 'started' && !isRunning(entry.owner);
     return (isInterrupted || hasCrashed) && canStart(service);
   }
 
@@ -138,7 +140,7 @@ export function createSparing(deps: SparingDeps): (node: NodeId) => string | und
   }
 
   return (node) => {
-    if (!lacksDaemon(node) || deps.isShuttingDown()) return undefined;
+    if (!isRunning(node) || deps.isShuttingDown()) return undefined;
     const name = deps.nodeName(node);
     const dependent = disklessDependent({ config: config(), ledger: deps.ledger(), view }, node);
     // A closed port is weaker evidence than a keeper, and other services than guests restart quickly.

@@ -97,6 +97,7 @@ export interface DrbdController
   readonly cutOff: LivePeerDeps['cutOff'];
   /** Fences a member that yields. */
   readonly yielded: CallHandlers['drbd-yield'];
+  hasStalledDisk(): boolean;
   /** The calls that wait for a fence. */
   waits(): readonly Condition[];
   /** Whether the service has suspended I/O that only a daemon can resume. */
@@ -375,6 +376,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
         .all()
         .filter(({ frozen, state }) => frozen && state !== 'answered' && state !== 'over')
         .some(({ note }) => known().some((one) => one.service === service && one.name === note.resource)),
+    hasStalledDisk: () => known().some(({ name }) => disks.isStalled(name)),
     waits: () => [
       ...drbdWaits(calls.all(), deps.self.name, calls.nameOf),
       ...missingProofWaits({ ...deps, known, needsProof }),

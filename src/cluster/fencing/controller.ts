@@ -90,7 +90,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     if (ended.aborted || recordOf(node).standing !== 'lost') return false;
     const why = deps.asked(node) === undefined ? deps.whySpared?.(node) : undefined;
     if (why !== (run.record.spared ? run.record.lastError : undefined)) {
-      const message = `not fencing ${nameOf(node)}, which has only lost its daemon: ${why}`;
+      const message = `not fencing ${nameOf(node)}, whose services are still running: ${why}`;
       if (!run.record.spared)
         deps.emit({ name: 'fence.spared', node: nameOf(node), failover: run.id, message });
       void update(run, { state: 'waiting', retryAt: null, spared: why !== undefined, lastError: why ?? '' });

@@ -130,6 +130,8 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
       ...manualSteps(id, run, input),
     ],
   };
+  if (run?.spared && input.peers.some((peer) => peer.id === id && peer.heartbeat?.unwritable))
+    return condition('disk.held', { node: name, since: facts.since });
   if (run?.spared) return condition('fence.spared', { node: name, since: facts.since, cause: run.lastError });
   if (fence.length === 0) return condition('fence.no-method', facts);
   if (run === undefined) return condition('fence.running', facts);

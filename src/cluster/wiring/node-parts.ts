@@ -165,7 +165,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       toLeave: () => departure.postponed,
       raceTerms: () => raceTermsOf(config(), quorum.isIndependent()),
       awaitsFence: (): boolean => drbd.waits().length > 0,
-      replicatesDisks: () => local.prerequisites.known('drbd').length > 0,
+      hasStalledDisk: (): boolean => drbd.hasStalledDisk(),
       servesNothing: () => servesNothing(config(), local, watches.networks()),
       awaitsStart: (): boolean => awaitsStart(config(), context.ledger()),
       canReplace: (held) =>

@@ -94,3 +94,19 @@ test('the held node leaves only once its peer has the witness again', async () =
   await run(80_000);
   expect(guestsOf(client)).toEqual(['node 2, 1 boots', 'node 2, 0 boots']);
 });
+
+test.each(['read-only', 'hangs'] as const)(
+  'no guest reboots if a drain begins as the system disk fails (%s)',
+  async (mode) => {
+    const pair = createPair(RECOMMENDED, 1);
+    const client = await pair.start();
+    pair.world.apply({ kind: 'disk', node: 1, mode });
+    pair.world.apply({ kind: 'standby', node: 2, on: true, target: 1 });
+    await pair.run(150_000);
+    expect(guestsOf(client)).toEqual(UNAFFECTED);
+    expect(statusOf(pair.world, 2).conditions?.map(({ code }) => code)).toContain('disk.held');
+    pair.world.apply({ kind: 'disk', node: 1, mode: 'ok' });
+    await pair.run(60_000);
+    expect(guestsOf(client)).toEqual(['node 2, 0 boots', 'node 2, 0 boots']);
+  },
+);
