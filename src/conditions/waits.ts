@@ -725,7 +725,14 @@ export const WAITS = {
       to,
       progress,
       isCanceled,
-    }: Named<'service' | 'from' | 'to' | 'progress'> & { isCanceled: boolean }) {
+      absent,
+    }: Named<'service' | 'from' | 'to' | 'progress'> & { isCanceled: boolean; absent?: string | undefined }) {
+      // A migration can be canceled or stopped only by both nodes.
+      if (absent !== undefined)
+        return {
+          summary: `the migration of ${service} from ${from} to ${to} is interrupted${progress === '' ? '' : `: ${progress}`}`,
+          ends: [`${absent} rejoins or is fenced`],
+        };
       if (isCanceled)
         return {
           summary: `the migration of ${service} from ${from} to ${to} is being canceled`,

@@ -63,16 +63,19 @@ export function migrationWait(
   { state, owner, migration, since }: ServiceEntry,
   progress: MigrationProgressStatus | undefined,
   nodeName: (id: number) => string,
+  isLost: (id: number) => boolean,
 ): Condition | undefined {
   if (state !== 'migrating' || migration === undefined) return undefined;
   const { percent = null, words: detail = '' } = progress ?? {};
   const details = [percent === null ? '' : `${Math.floor(percent)} %`, detail].filter((part) => part !== '');
+  const absent = [owner, migration.to].find(isLost);
   return condition('migration.running', {
     service: id,
     from: nodeName(owner),
     to: nodeName(migration.to),
     progress: details.join(', '),
     isCanceled: migration.canceled !== undefined,
+    ...(absent !== undefined && { absent: nodeName(absent) }),
     since,
     until: progress?.until ?? null,
   });

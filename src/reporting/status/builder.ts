@@ -335,7 +335,8 @@ function migrationWaits({ config, ledger, progress }: StatusInput): readonly Con
     const entry = serviceEntry(ledger, service.id);
     if (entry?.migration === undefined) return [];
     const current = progress?.(service.id, entry.migration.since);
-    return migrationWait(service.id, entry, current, (id) => nameOfNode(config.nodes, id)) ?? [];
+    const isLost = (id: NodeId): boolean => nodeRecord(ledger, id).standing === 'lost';
+    return migrationWait(service.id, entry, current, (id) => nameOfNode(config.nodes, id), isLost) ?? [];
   });
 }
 

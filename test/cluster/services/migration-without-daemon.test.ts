@@ -84,7 +84,7 @@ test('a long migration to a host without a daemon is aborted, and that host is n
   await migrateUntil(world, 'copying');
   LOSSES.killed(world, 2);
   await world.run(20_000);
-  expect(waitsOn(world, 1)).toContain('the guest is on node1; waiting for picketd on node2');
+  expect(waitsOn(world, 1)).toContain('is interrupted: the guest is on node1; waiting for picketd on node2');
   await world.run(100_000);
   expect([world.where(ID), powerLosses(world)]).toEqual([[1], [0, 0]]);
 });
