@@ -31,8 +31,14 @@ export function servesNothing(
   });
 }
 
-/** Whether a service is down, and cannot start during a hold. */
-export function awaitsStart({ services }: ClusterConfig, ledger: Ledger): boolean {
+/** Whether a service is down, and only a hold prevents its start. */
+export function awaitsStart(
+  { services }: ClusterConfig,
+  ledger: Ledger,
+  local: Pick<LocalServices, 'prerequisites'>,
+): boolean {
+  // The held node is the only source of a resync, so its fence would leave an outdated copy unusable.
+  if (!local.prerequisites.known('drbd').every(({ ready }) => ready)) return false;
   return services.some(({ id }) => {
     const entry = serviceEntry(ledger, id);
     return entry !== undefined && wantsStart(entry);

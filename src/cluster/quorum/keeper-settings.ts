@@ -5,16 +5,12 @@ import type { Millis } from '#src/host/ports.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Votes } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { type Voter, witnessKeys } from '#src/wire/witness-keys.ts';
 import type { KeeperKeys, KeeperSettings } from './lease-keeper.ts';
 import type { WatchdogSettings } from './watchdog-machine.ts';
 
 export interface KeeperFacts extends Pick<NodeContext, 'self' | 'boot' | 'config' | 'membership'> {
-  readonly local: Pick<LocalServices, 'localState'>;
-  /** See DrbdController. */
-  readonly isSuspended: (service: string) => boolean;
   readonly votes: Votes;
   readonly keys: ReturnType<typeof keeperKeys>;
   readonly isUpgraded: () => boolean;
@@ -31,9 +27,6 @@ export function keeperSettings(
   const { self: node, boot, votes, keys } = facts;
   const { members = [] } = facts.membership().agreement.disk.state.view ?? {};
   if (!members.some(({ id, incarnation }) => id === node && incarnation.boot === boot)) return undefined;
-  // If no service works, a reset harms none, whereas the lease would keep the peer from taking over.
-  const active = facts.config().services.filter(({ id }) => facts.local.localState(id) !== 'stopped');
-  if (active.length > 0 && active.every(({ id }) => facts.isSuspended(id))) return undefined;
   const { keepalive, deadtime } = facts.config().heartbeat;
   return {
     node,

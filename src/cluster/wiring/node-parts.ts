@@ -167,7 +167,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       awaitsFence: (): boolean => drbd.waits().length > 0,
       hasStalledDisk: (): boolean => drbd.hasStalledDisk(),
       servesNothing: () => servesNothing(config(), local, watches.networks()),
-      awaitsStart: (): boolean => awaitsStart(config(), context.ledger()),
+      awaitsStart: (): boolean => awaitsStart(config(), context.ledger(), local),
       canReplace: (held) =>
         canReplace({ config: config(), ledger: context.ledger(), view: membership.usableView }, held),
       disksDown: () => departure.disksDown,
@@ -242,7 +242,6 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     unsettledVoters: configManager.localConfig.unsettledVoters,
     local,
     runDirectory,
-    isSuspended: (service): boolean => drbd.isSuspended(service),
     watchdogTestPath: node.watchdogTestPath,
     dmiDirectory: node.dmiDirectory,
     watches: (): NodeParts['watches'] => watches,
