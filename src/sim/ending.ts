@@ -20,7 +20,6 @@ import { dependentsOf } from '#src/resources/rules/dependents.ts';
 import { FAILURE_TIMEOUT } from '#src/resources/rules/failed-starts.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import type { Exemption } from './counts.ts';
 import { resolveSplitBrains } from './drbd-operator.ts';
 import { MAX_BOOT_MS } from './host.ts';
 import { readLedger } from './ledger-file.ts';
@@ -112,14 +111,11 @@ export async function settle(world: World, invariants: Invariants, command: Give
     );
     if (later !== undefined) invariants.report('L1', later);
   } else if (wrong !== undefined) invariants.report('L1', wrong);
-  for (const service of world.hosts[0]?.daemon?.status().services ?? []) {
-    const exemption = exemptionOf(world, service, 'L1');
-    if (exemption !== undefined) world.exempt(exemption);
-  }
   const stuck = world.config.services.filter(({ id }) =>
     NEEDS_OPERATOR.has(statusOf(world, id)?.state ?? ''),
   );
   if (stuck.length === 0) return 0;
+  world.exempt('failed-service');
   for (const { id } of stuck) {
     for (const verb of ['thaw', 'disable', 'enable'] as const) await retryCommand(world, command, verb, id);
   }
@@ -161,7 +157,8 @@ async function waitFor(
   findProblem: () => string | undefined,
   intervene: () => void = () => {
     liftDirectives(world);
-    if (resolveSplitBrains(world, 1)) world.exempt('split-brain');
+    // S6 allows a split brain only after an operator's choice of a copy or a false report of off.
+    resolveSplitBrains(world, 1);
   },
 ): Promise<string | undefined> {
   const end = world.now + longest;
@@ -234,7 +231,7 @@ function clusterProblem(world: World, phase: 'L1' | 'freed'): string | undefined
 function serviceProblem(world: World, service: ServiceStatus, phase: 'L1' | 'freed'): string | undefined {
   const { id, state, owner } = service;
   const runs = world.where(id).map((node) => world.host(node).name);
-  if (exemptionOf(world, service, phase) !== undefined) return undefined;
+  if (mayStayDown(world, service, phase)) return undefined;
   if (state === 'started' && runs.length === 1 && runs[0] === owner)
     return isServing(world, id) ? undefined : `${id} is started on ${owner}, but its I/O is suspended`;
   const isWantedDown = state === 'disabled' || (state === 'stopped' && entryOf(world, id)?.held === true);
@@ -242,17 +239,12 @@ function serviceProblem(world: World, service: ServiceStatus, phase: 'L1' | 'fre
   return `${id} is ${state} on ${owner} and is actually running on ${runs.join(', ') || 'no node'}`;
 }
 
-function exemptionOf(
-  world: World,
-  { id, state, frozen }: ServiceStatus,
-  phase: 'L1' | 'freed',
-): Exemption | undefined {
-  if (frozen) return 'frozen-service';
-  if (NEEDS_OPERATOR.has(state) && phase === 'L1') return 'failed-service';
-  if (state === 'disabled') return undefined;
-  if (world.where(id).length === 0 && isKeptOff(world, id)) return 'no-eligible-node';
-  const isStopping = state === 'stopping' || state === 'recovering';
-  return isStopping && waitsForOperator(world, id, phase) ? 'blocked-stop' : undefined;
+/** Whether an operator's freeze, the configuration or a failed service (S7) keeps the service from running. */
+function mayStayDown(world: World, { id, state, frozen }: ServiceStatus, phase: 'L1' | 'freed'): boolean {
+  if (frozen || (NEEDS_OPERATOR.has(state) && phase === 'L1')) return true;
+  if (state === 'disabled') return false;
+  if (world.where(id).length === 0 && isKeptOff(world, id)) return true;
+  return (state === 'stopping' || state === 'recovering') && waitsForOperator(world, id, phase);
 }
 
 /** Whether the service's relations or a lack of memory prevent it from running, and status reports that. */
@@ -362,12 +354,11 @@ function liftDirectives(world: World): void {
   const commands = status === undefined || status.view === null ? [] : standing(status);
   if (commands.length > 0) world.lifting();
   for (const command of commands) void daemon?.restrict(command);
-  // A rolling reboot may wait for a frozen service for longer than the run lasts.
-  const isRebooting = status?.rollingReboot?.state === 'running';
-  const isShuttingDown = status?.conditions?.some((one) => hasCode(one, 'shutdown.blocked'));
-  if (isRebooting) void daemon?.reboots.cancel();
-  if (isShuttingDown) void daemon?.shutdown.cancel({});
-  if (isRebooting || isShuttingDown) world.exempt('canceled-operation');
+  // A rolling reboot or a shutdown waits for a frozen or failed service for longer than the run lasts.
+  if (status?.services.some(({ frozen, state }) => frozen || NEEDS_OPERATOR.has(state))) {
+    if (status.rollingReboot?.state === 'running') void daemon?.reboots.cancel();
+    if (status.conditions?.some((one) => hasCode(one, 'shutdown.blocked'))) void daemon?.shutdown.cancel({});
+  }
   if (status !== undefined) fenceWithdrawn(world, status);
   admitExcluded(world);
 }

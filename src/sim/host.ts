@@ -70,7 +70,6 @@ export interface SimHost extends Powered {
   /** A host is installed with a watchdog that has passed its drill. This omits the drill, and must precede the boot. */
   skipWatchdogDrill(): void;
   killFeeder(): void;
-  hasLostFeeder(): boolean;
 }
 
 export interface HostDeps extends WorldParts {
@@ -244,7 +243,6 @@ export function createHost(deps: HostDeps): SimHost {
       disk.files.delete(WATCHDOG_TEST);
     },
     killFeeder: watchdog.killFeeder,
-    hasLostFeeder: watchdog.hasLostFeeder,
     get powered() {
       return powered;
     },

@@ -24,6 +24,8 @@ export interface Requests {
   lastEvacuation(node: number): Millis;
   /** Whether a standby of the node has succeeded, and no command has tried to lift it since. */
   isInStandby(node: number): boolean;
+  /** Whether the node has completed a departure, and has had no other daemon since. */
+  hasLeft(node: number): boolean;
   /** Records that a fence device is cutting the node's power. */
   fenced(node: number): void;
   /** Whether a fence of the node was requested, and was neither executed, refused nor dropped. */
@@ -79,6 +81,7 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
   const fences = new Map<number, Millis>();
   /** When each service was disabled. */
   const disabled = new Map<string, Millis>();
+  const departed = new Set<number>();
   const isWhole = (): boolean => hosts().every((host) => membersOf(host).length === hosts().length);
   const isOpen = (subject: string): boolean =>
     [...open].some((one) => one.subject === subject && !one.isVoid());
@@ -92,6 +95,7 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
 
   function watch(host: SimHost, daemon: SimulatedNode): void {
     const { service, restrict, fence, leave, leaveWhenPossible } = daemon;
+    departed.delete(host.id);
     const named = (name: string | undefined): SimHost => hosts().find((one) => one.name === name) ?? host;
 
     /** Returns the daemon's own promise, so that recording does not change the order of events. */
@@ -131,7 +135,11 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
     }
 
     function depart<T>(result: Promise<T>): Promise<T> {
-      const done = (refusal: T): void => void (refusal === undefined && left(host.id));
+      const done = (refusal: T): void => {
+        if (refusal !== undefined) return;
+        departed.add(host.id);
+        left(host.id);
+      };
       void result.then(done, () => {});
       return record(`node ${host.id}`, result, powerCycle(host));
     }
@@ -260,6 +268,7 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
     },
     lastEvacuation: (node) => lastOf(`node ${node}`),
     isInStandby: (node) => standbyCommands.get(node)?.hasSucceeded === true,
+    hasLeft: (node) => departed.has(node),
     fenced: (node) => void fences.set(node, now()),
     isFenceRequested: (node) => isOpen(`fence ${node}`),
   };

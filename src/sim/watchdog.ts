@@ -57,8 +57,6 @@ export interface SimWatchdog extends BmcWatchdog {
   setResets(working: WorkingResets): void;
   /** Kills the feeder process, if there is one. */
   killFeeder(): void;
-  /** Whether the feeder was killed in this boot, and no daemon has replaced it. */
-  hasLostFeeder(): boolean;
   /** Stops the watchdog after a power loss. */
   powerLost(): void;
 }
@@ -306,7 +304,6 @@ export function createSimWatchdog(
       endFeeder();
       call(killed.feed);
     },
-    hasLostFeeder: () => killed !== undefined && feeder === undefined,
     powerLost() {
       killed = undefined;
       deadline = -Infinity;

@@ -39,8 +39,6 @@ export interface SimWitness {
   granted(view: View): boolean;
   /** Whether the vote has passed to a newer view, which need not have become active. */
   hasRevoked(view: View | undefined): boolean;
-  /** Whether the vote has passed to a view without the node. */
-  excludes(node: number): boolean;
   /** Adds a route to the witness to a host's datagram port. */
   reachedBy(node: number, life: Life, datagrams: Datagrams): Datagrams;
 }
@@ -98,7 +96,6 @@ export function createSimWitness(parts: SimWitnessParts): SimWitness {
     granted: ({ epoch }) =>
       held.some(({ vote, until }) => sameEpoch(vote.epoch, epoch) && timeline.now <= until),
     hasRevoked: (view) => compareEpochs(disk?.epoch, view?.epoch) > 0,
-    excludes: (node) => disk?.members.includes(node) === false,
     reachedBy(node, life, datagrams) {
       if (address === undefined) return datagrams;
       return {

@@ -5,6 +5,7 @@
 
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { HostCheck } from '#src/cluster/base/configuration.ts';
+import { differingResources } from '#src/cluster/ledger/difference-records.ts';
 import { copyRecordOf } from '#src/cluster/ledger/drbd-records.ts';
 import type { EventScope } from '#src/conditions/events/catalog.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
@@ -49,13 +50,13 @@ import { createFailedStops } from './rules/failed-stops.ts';
 import { answersPing, createFalseReadings } from './rules/false-readings.ts';
 import { createFencingInvariants } from './rules/fencing-invariants.ts';
 import { createFrameInvariants } from './rules/frame-invariants.ts';
+import { createHarmJudge } from './rules/harm.ts';
 import { createInvariants, Violation } from './rules/invariants.ts';
 import { createPairHistory } from './rules/pair-history.ts';
 import { createPeerInvariants } from './rules/peer-invariants.ts';
 import { createRelationInvariants } from './rules/relation-invariants.ts';
 import { createStatusInvariants, STATUS_EVERY_MS } from './rules/status-invariants.ts';
 import { createStopInvariants } from './rules/stop-invariants.ts';
-import { createTakeover } from './rules/takeover.ts';
 import { createViewInvariants } from './rules/view-invariants.ts';
 import { createSharedSealers } from './sealers.ts';
 import { createServiceWorld, SERVICE_PROGRAM } from './services.ts';
@@ -104,7 +105,7 @@ export interface WorldOptions {
   readonly heard?: (node: number, event: ClusterEvent, scope: EventScope) => void;
   /** Set to false to skip the safety checks, which assume the short timeouts of the simulator's own agents. */
   readonly judged?: boolean;
-  /** Adds rules/takeover.ts to L2 and L3. It requires two nodes whose services are guests on DRBD. */
+  /** Applies rules/harm.ts in full. The services must be guests that run only on the first two nodes. */
   readonly judgesTakeover?: boolean;
   /** Rules whose violation does not end the run. */
   readonly ignored?: readonly string[];
@@ -196,7 +197,10 @@ export function createWorldFrom(
         counter.started();
       },
       stopWaits: (service, node) => stops.stopWaits(service, node),
-      stopBegins: (service, node) => stops.stopBegins(service, node),
+      stopBegins(service, node) {
+        stops.stopBegins(service, node);
+        harm.stopBegins(service, node);
+      },
       failed: (service, node) => stops.failed(service, node),
       seenRunning: (service, node) => stops.seenRunning(service, node),
       monitorHangs(service, node) {
@@ -206,7 +210,9 @@ export function createWorldFrom(
       },
       stoppedThere: (service, node) => relations.stoppedThere(service, node),
       activeChanged(service, node, is) {
-        counter.active(service, node, is);
+        const ledger = counter.active(service, node, is) ? host(node).daemon?.core.state.ledger : undefined;
+        if (ledger !== undefined && differingResources(config, ledger, [service]).length > 0)
+          exempt('differing-copy');
         bridges.activeChanged(service, node);
         recordEvent('world', `${service} is ${is ? 'active' : 'inactive'} on ${host(node).name}`);
         activeChanged?.(service, node, is);
@@ -262,6 +268,7 @@ export function createWorldFrom(
         const landed = fencing.fired(by, target);
         return () => {
           counter.fenced(landed());
+          harm.fenced(target, by);
           requests.fenced(target);
           recordEvent(
             'world',
@@ -420,6 +427,7 @@ export function createWorldFrom(
       resetMissed: () => invariants.excuse(self.id),
       bitten() {
         stops.watchdogExpired(self.id);
+        harm.reset(self.id);
         counter.bitten();
       },
       rebooting() {
@@ -468,17 +476,6 @@ export function createWorldFrom(
     reachesWitness,
     isLeaving: (node) => isEvacuated(node) && !requests.isInStandby(node),
   });
-  const takeover = judgesTakeover
-    ? createTakeover({
-        config,
-        host,
-        drbd,
-        history,
-        now,
-        isInStandby: requests.isInStandby,
-        hasLostVote: witness.excludes,
-      })
-    : undefined;
   const failedStops = createFailedStops({
     config,
     now,
@@ -498,7 +495,6 @@ export function createWorldFrom(
   });
   const fencing = createFencingInvariants({
     exempt,
-    takeover,
     isMisreported: exemptions.isMisreported,
     failedStops,
     config,
@@ -524,7 +520,6 @@ export function createWorldFrom(
     exempt,
     needsReset: services.needsReset,
     lastFailedStop: failedStops.lastReason,
-    takeover,
     reachesWitness: hasWitness,
     reachesPingTarget: pings.isReachable,
   });
@@ -578,10 +573,10 @@ export function createWorldFrom(
       if (isDisconnected || services.needsReset(id) || drbd.needsFence(id)) storageFaults.set(id, now());
     }
     for (const part of [contact, exemptions, early, requests, fencing, stops, failedStops]) part.sample();
-    if (takeover !== undefined) for (const part of [history, takeover]) part.sample();
+    if (judgesTakeover) history.sample();
+    harm.sample();
     timeline.after(SAMPLE_EVERY_MS, sample);
   }
-  if (judged) sample();
 
   const world: World = {
     get now() {
@@ -664,6 +659,14 @@ export function createWorldFrom(
     after: timeline.after,
     report: world.report,
   };
+  const harm = createHarmJudge({
+    world,
+    isPair: judgesTakeover,
+    requests,
+    isMisreported: exemptions.isMisreported,
+    report,
+  });
+  if (judged) sample();
   const checkStatus = createStatusInvariants(world, report);
   function sampleStatus(): void {
     checkStatus();

@@ -348,7 +348,7 @@ describe('L2', () => {
     const world = await settledCluster(TWO);
     await asked(world, world.host(1).daemon?.fence({ node: 'node2', action: 'reboot' }));
     await world.run(60_000);
-    expect(world.counts).toMatchObject({ fences: 1, fencesJudged: 0, exemptions: ['requested-fence'] });
+    expect(world.counts).toMatchObject({ fences: 1, fencesJudged: 0, exemptions: [] });
     powerOff(world, 1, 2);
     expect((await violationOf(world.run(10))).rule).toBe('L2');
   });

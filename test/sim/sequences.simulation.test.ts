@@ -1,5 +1,6 @@
 /** Sequences on the reference pair: their text, and the exemptions that known situations need. */
 import { describe, expect, test } from 'vitest';
+import { EXEMPTIONS } from '#src/sim/counts.ts';
 import { randomSequence } from '#src/sim/pair/sequences/random.ts';
 import { runSequence } from '#src/sim/pair/sequences/run.ts';
 import { parseSequence, printSequence } from '#src/sim/pair/sequences/sequence.ts';
@@ -7,6 +8,10 @@ import { shrinkSequence } from '#src/sim/pair/sequences/shrink.ts';
 import { initXml } from '../../tools/sim/init-config.ts';
 
 const SAMPLE = Array.from({ length: 300 }, (_, seed) => randomSequence(seed));
+
+test('the number of exemptions does not grow', () => {
+  expect(Object.keys(EXEMPTIONS).length).toBeLessThanOrEqual(16);
+});
 
 test('most random sequences use the recommended setup', () => {
   expect(SAMPLE.filter(({ setup }) => setup === 'recommended').length).toBeGreaterThan(150);
@@ -43,28 +48,37 @@ test.each([
   ['recommended 1 feeder:1', []],
   ['recommended 1 daemons/40', []],
   ['recommended 3347 load witness-slow/10.8 +0.4 witness/14.4 +56 daemon-crash:1 +1.8 cords:1', []],
-  ['recommended 95220393 data-hangs:1 +9.4 cords:2/2', ['unproven-copy', 'requested-fence', 'split-brain']],
+  ['recommended 95220393 data-hangs:1 +9.4 cords:2/2', ['no-proof']],
   ['recommended 1 cable +30 daemon:2', []],
   ['recommended 1143 switch/10.4 +37.4 crash:1 +4.8 daemon:2', []],
-  ['recommended 1 daemon:2', ['lost-daemon']],
+  ['recommended 1 daemon:2', []],
+  ['recommended 7 daemon:2 +20 guest-crash:2', ['no-proof']],
+  ['recommended 7 daemon-hangs:1 +20 witness/20', []],
+  ['recommended 7 feeder:1 daemon:1', []],
+  ['recommended 7 cords:1 +5 daemon:2', []],
+  ['recommended 7 disk-read-only:1 +30 crash:2', ['impaired-node', 'storage-fence']],
+  ['recommended 7 witness-read-only daemon:1 +5 guest-crash:2', ['no-proof']],
+  ['pinned 265 reset:1 +5.4 daemon:2', ['lost-daemon']],
+  ['pinned 7 disk-read-only:1 +10 guest-crash:1', ['unwritable-disk']],
+  ['no-witness 7 daemon-hangs:1', ['no-keeper']],
   ['recommended 1 witness/60 cords:1', ['isolated-host']],
-  ['recommended 1 cable +15 cords:1', ['stale-copy', 'split-brain']],
-  ['recommended 1 witness +40 cords:1', ['unproven-fence']],
-  ['recommended 1 data-disk:1 +30 blackout', ['unproven-copy', 'requested-fence']],
-  ['recommended 1 blackout mainboard:1', ['unproven-copy', 'requested-fence']],
-  ['recommended 1 blackout cable', ['unproven-copy', 'requested-fence']],
-  ['recommended 1 standby:1/120 +30 cords:2 +50 restart:1', ['unproven-fence']],
+  ['recommended 1 cable +15 cords:1', ['no-proof']],
+  ['recommended 1 witness +40 cords:1', ['no-proof']],
+  ['recommended 1 data-disk:1 +30 blackout', ['no-proof']],
+  ['recommended 1 blackout mainboard:1', ['no-proof']],
+  ['recommended 1 blackout cable', ['no-proof']],
+  ['recommended 1 standby:1/120 +30 cords:2 +50 restart:1', ['no-proof']],
   ['recommended 1 standby:1 +30 cords:2', ['standby']],
-  ['recommended 1 standby:1/100 +30 standby:2 +30 leave:2 +10 leave:1/10', ['unproven-copy', 'standby']],
+  ['recommended 1 standby:1/100 +30 standby:2 +30 leave:2 +10 leave:1/10', ['no-proof', 'standby']],
   ['recommended 1 load data-disk:1 +0.2 cable', ['storage-fence']],
-  ['recommended 1 load migrate:1 +4 cords:1 blackout', ['unproven-copy']],
+  ['recommended 1 load migrate:1 +4 cords:1 blackout', ['no-proof']],
   ['recommended 69 disk-read-only:1 +20 cable +10 cords:1', []],
   [
     'recommended 3 +64.2 disk-read-only:2 +0.8 daemon:1/10.4 +13.4 leave:1/13',
-    ['unfenceable-host', 'unproven-copy', 'split-brain'],
+    ['impaired-node', 'storage-fence'],
   ],
-  ['no-witness 56 disk-read-only:1 +20 reset:2', ['unfenceable-host', 'lone-start']],
-  ['recommended 1 cable +20 data-hangs:1', ['stale-copy', 'requested-fence', 'split-brain']],
+  ['no-witness 56 disk-read-only:1 +20 reset:2', ['unwritable-disk']],
+  ['recommended 1 cable +20 data-hangs:1', ['no-proof']],
   ['recommended 1 cable +40 switch/20', ['isolated-host']],
   ['recommended 7 disk-read-only:1 +30 witness +20 daemon-crash:2', []],
 ])('"%s" needs the exemptions %j', { timeout: 600_000 }, async (text, exemptions) => {
@@ -76,5 +90,5 @@ test('L3 detects a reset from which no peer benefits', { timeout: 600_000 }, asy
   const { violation } = await runSequence(parseSequence('recommended 1 daemons/40'), (wiring) =>
     initXml(wiring).replace('<watchdog', '$& timeout="5s"'),
   );
-  expect(violation?.detail).toContain('although no peer can be taking over');
+  expect(violation?.detail).toContain('harm: a reset ends');
 });

@@ -3,18 +3,18 @@ import type { Sabotage } from './sabotage.ts';
 
 export const SEQUENCES: readonly Sabotage[] = [
   {
-    name: 'fence-without-takeover',
-    what: 'A host without a daemon is fenced although its peer has no current copy of its guests.',
+    name: 'fence-without-need',
+    what: 'A host without a daemon is fenced although no service waits for that.',
     rules: ['L2'],
     patches: [
       {
-        file: 'cluster/coordinator/coordinator.ts',
-        find: '!fences.lost().every(lacksDaemon)',
-        replace: 'fences.lost().every(lacksDaemon)',
+        file: 'cluster/coordinator/sparing.ts',
+        find: 'if (!lacksDaemon(node) || deps.isShuttingDown())',
+        replace: 'if (!lacksDaemon(node) || !deps.isShuttingDown())',
       },
     ],
     seeds: 0,
-    sequence: 'recommended 1 cable +30 daemon:2',
+    sequence: 'recommended 1 daemon:2',
   },
   {
     name: 'proven-copy-waits',

@@ -19,7 +19,6 @@ import { readLedger } from '../ledger-file.ts';
 import type { ContactHistory } from './contact.ts';
 import type { FailedStops } from './failed-stops.ts';
 import type { ReportViolation } from './invariants.ts';
-import type { Takeover } from './takeover.ts';
 
 export interface FencingInvariants {
   /** Records that the node has completed its departure. */
@@ -52,7 +51,6 @@ export interface FencingInvariantsDeps {
   readonly now: () => Millis;
   readonly report: ReportViolation;
   readonly exempt: Exempt;
-  readonly takeover?: Pick<Takeover, 'ofFence'> | undefined;
   /** See ViewInvariants. */
   readonly weakness: (node: number, target: number) => string | undefined;
 }
@@ -160,7 +158,6 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
     target: number,
     since: Millis,
   ): Exemption | undefined {
-    if (deps.isMisreported(target)) return 'misreported-node';
     // DRBD's request is no reason in itself, and a link that has recovered needs no fence.
     const rejoinedAt = (admittedAt.get(by)?.get(target) ?? -Infinity) + keepalive;
     if (deps.lastStorageFault(target) >= Math.max(now() - deadtime, rejoinedAt)) return 'storage-fence';
@@ -185,7 +182,7 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
       )
     )
       return true;
-    if (hasRelapsed(by, target)) return true;
+    if (hasRelapsed(by, target) || deps.isMisreported(target)) return true;
     const exemption = exemptionOf(by, others, target, since);
     if (exemption !== undefined) {
       deps.exempt(exemption);
@@ -194,14 +191,6 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
     if (deps.failedStops.lastReason(target) >= since) deps.failedStops.judge(target, since);
     else report('L2', `node ${by} is fencing node ${target} although that node is healthy and in contact`);
     return true;
-  }
-
-  function judgeBenefit(by: number, target: number): void {
-    const justification = deps.takeover?.ofFence(target) ?? 'justified';
-    if (justification === 'justified') return;
-    if (justification !== 'needless') deps.exempt(justification);
-    else if (deps.isMisreported(target)) deps.exempt('misreported-node');
-    else report('L2', `node ${by} is fencing node ${target} although it cannot take over its working guests`);
   }
 
   return {
@@ -252,10 +241,8 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
       const weakness = config.nodes.length > 2 && hasDaemon ? deps.weakness(by, target) : undefined;
       if (weakness !== undefined && !isRequested)
         report('L2', `node ${by} is fencing node ${target} although ${weakness}`);
-      if (isRequested) deps.exempt('requested-fence');
       const isJudged = !isRequested && (!host(target).powered || judgeNeed(by, target));
       return () => {
-        if (!isRequested) judgeBenefit(by, target);
         const isSlow = now() - firedAt > allowedTime();
         const hit = lastHit.get(by);
         lastHit.set(target, { by, losses: host(target).losses + 1, firedAt, isRequested, isSlow });

@@ -13,10 +13,6 @@ export interface PairHistory {
   areLinked(): boolean;
   /** Whether the node reaches a witness that can store a vote. */
   hasWitness(node: number): boolean;
-  /** When the host last reached neither its peer's daemon nor a working witness. */
-  lastIsolated(node: number): Millis;
-  /** When the host's daemon was last missing or stalled. */
-  lastUnmanaged(node: number): Millis;
   /** Whether the node has had the time and the means to establish that its peer does not rely on its lease. */
   mustBeIndependent(node: number): boolean;
   /** Whether the node has had any chance to continue without the witness since the pair was last healthy. */
@@ -54,10 +50,12 @@ export function canStore({ disk }: SimHost): boolean {
   return disk.writes === 'ok' || disk.writes === 'slow';
 }
 
+export function works(host: SimHost): boolean {
+  return isManaged(host) && canStore(host);
+}
+
 export function createPairHistory(deps: PairHistoryDeps): PairHistory {
   const { config, hosts, network, now, hasWitness, reachesWitness } = deps;
-  const isolatedAt = new Map<number, Millis>();
-  const unmanagedAt = new Map<number, Millis>();
   const beganAt = new Map<string, Millis>();
   /** For each node that must be independent, its number of power losses at that time. */
   const certain = new Map<number, number>();
@@ -80,7 +78,6 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
 
   const areLinked = (): boolean =>
     config.heartbeat.links.some((_, link) => network.passes(1, 2, link) && network.passes(2, 1, link));
-  const works = (host: SimHost): boolean => isManaged(host) && canStore(host);
   const peerOf = (node: number): SimHost => hosts.find(({ id }) => id !== node) as SimHost;
 
   function sampleReboot(host: SimHost): void {
@@ -112,8 +109,6 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
       if (duration(`outlives ${id}`, acquainted.has(id) && works(host) && !peer.answers) > CONTACT_MS)
         survivors.add(id);
       else if (peer.answers) survivors.delete(id);
-      if (!isManaged(host)) unmanagedAt.set(id, now());
-      if (!hasPeer && !hasWitness(id)) isolatedAt.set(id, now());
       const hasVoteAlone = works(host) && hasWitness(id) && !(isLinked && works(peer));
       const mayAgree = withoutVote > config.heartbeat.keepalive || (areTogether && deps.isLeaving(peer.id));
       if (hasVoteAlone || mayAgree) possible.add(id);
@@ -136,8 +131,6 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
     },
     areLinked,
     hasWitness,
-    lastIsolated: (node) => isolatedAt.get(node) ?? -Infinity,
-    lastUnmanaged: (node) => unmanagedAt.get(node) ?? -Infinity,
     mustBeIndependent: (node) => certain.has(node),
     hasMetPeer: (node) => acquainted.has(node),
     hasOutlivedPeer: (node) => survivors.has(node),

@@ -43,10 +43,11 @@ export function createStatusInvariants(world: World, report: ReportViolation): (
 
 /** The services that should run, and that either no condition names or the verdict ignores. */
 function shownAsFine({ conditions = [], services, view }: StatusDocument, isOk: boolean): readonly string[] {
-  // Nothing is monitored in maintenance mode, or on a node that is held.
-  if (!isOk && conditions.some((one) => hasCode(one, 'cluster.maintenance', 'daemon.held', 'disk.held')))
-    return [];
-  return services.flatMap(({ id, only, lastKnown, state }) => {
+  if (!isOk && conditions.some((one) => hasCode(one, 'cluster.maintenance'))) return [];
+  // These conditions report that the node's services are not restarted. The sequences judge the outage itself.
+  const held = conditions.flatMap((one) => (hasCode(one, 'daemon.held', 'disk.held') ? [one.node] : []));
+  return services.flatMap(({ id, only, lastKnown, state, owner }) => {
+    if (!isOk && held.some((node) => node === owner)) return [];
     const isExpected =
       (lastKnown?.state ?? state) !== 'disabled' && (only === undefined || view?.members.includes(only));
     return isExpected && (isOk || !conditions.some(({ service }) => service === id)) ? id : [];

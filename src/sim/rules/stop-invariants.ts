@@ -10,12 +10,11 @@ import { commonApartGroup } from '#src/config/services/keep-apart.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { FAILURE_TIMEOUT } from '#src/resources/rules/failed-starts.ts';
-import type { Exempt, Exemption } from '../counts.ts';
+import type { Exempt } from '../counts.ts';
 import type { SimHost } from '../host.ts';
 import type { Requests } from '../requests.ts';
 import type { ContactHistory } from './contact.ts';
 import type { Invariants } from './invariants.ts';
-import type { Takeover } from './takeover.ts';
 
 export interface StopInvariants {
   /** A start begins a new run of the service on that node. */
@@ -62,7 +61,6 @@ export interface StopInvariantsDeps {
   readonly lastFailedStop: (node: number) => Millis;
   readonly reachesWitness: (node: number) => boolean;
   readonly reachesPingTarget: (node: number) => boolean;
-  readonly takeover: Pick<Takeover, 'ofSelfFence'> | undefined;
 }
 
 /** A start that was already decided may begin this long after the reason to stop it arose. */
@@ -130,14 +128,6 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     // A daemon may consider its quorum lost a keepalive before the world does.
     if (noQuorumPolicy === 'freeze' || now() - lostAt < noQuorumGrace - keepalive) return false;
     return wasCutOff(node, lostAt - DEADTIMES_TO_RECOVER * deadtime);
-  }
-
-  /** Counts the exemption that lets the node end its services. `cause` applies if takeovers are not judged. */
-  function maySelfFence(node: number, cause: Exemption): boolean {
-    const justification = deps.takeover?.ofSelfFence(node) ?? cause;
-    if (justification === 'needless') return false;
-    if (justification !== 'justified') deps.exempt(justification);
-    return true;
   }
 
   function isReconfigured(id: string): boolean {
@@ -225,8 +215,10 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     if (Math.max(requests.lastStop(id), requests.lastEvacuation(node)) >= since) return true;
     if (deps.lastFailedStop(node) >= now() - STOP_MS) return true;
     if (Math.max(last(`failed ${id} ${node}`), last(`duplicate ${id}`)) >= after) return true;
-    if (last(`no quorum ${node}`) >= Math.max(after, now() - STOP_MS) && maySelfFence(node, 'isolated-host'))
+    if (last(`no quorum ${node}`) >= Math.max(after, now() - STOP_MS)) {
+      deps.exempt('isolated-host');
       return true;
+    }
     // The service was started in the absence of a node that had disabled it, and that node has now joined.
     if ([...(disabledOn.get(id) ?? [])].some((other) => isInView(node, other))) return true;
     if ((mayFailBack && failsBack(service, node, since)) || isUnhealthy(service, node, since)) return true;
@@ -312,7 +304,7 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
       if (hasReason(service, node, last(`began ${service} ${node}`), new Set()))
         record(`failed ${service} ${node}`);
       // After a false "off", the cluster acts on a state that is not the real one.
-      else if (deps.invariants.excused.size > 0) deps.exempt('stop-after-false-off');
+      else if (deps.invariants.excused.size > 0) deps.exempt('false-off');
       else
         report(
           'L3',
@@ -330,12 +322,14 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
           last(`quorum ${node}`),
         ) -
         DEADTIMES_TO_RECOVER * deadtime;
-      const reset = `the watchdog resets node ${node} with ${running.id}`;
-      const isUnfed = host.daemon === undefined || host.lastStill >= since;
-      if (!isUnfed && !wasCutOff(node, since))
-        report('L3', `${reset} although the node is healthy and in contact`);
-      else if (!maySelfFence(node, isUnfed ? 'unfed-watchdog' : 'isolated-host'))
-        report('L3', `${reset} although no peer can be taking over`);
+      // harm.ts judges a host without a daemon, unless cluster.xml makes the daemon feed the watchdog itself.
+      if (host.daemon === undefined || host.lastStill >= since) return;
+      if (wasCutOff(node, since)) deps.exempt('isolated-host');
+      else
+        report(
+          'L3',
+          `the watchdog resets node ${node} with ${running.id} although the node is healthy and in contact`,
+        );
     },
   };
 }

@@ -8,14 +8,14 @@ import type { Millis } from '#src/host/ports.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
 import { createDice } from '#src/sim/random.ts';
 import { Violation } from '#src/sim/rules/invariants.ts';
-import { isManaged } from '#src/sim/rules/pair-history.ts';
+import { isManaged, works } from '#src/sim/rules/pair-history.ts';
 import { type Outcome, outcomeOf } from '#src/sim/scenario/run.ts';
 import type { Client } from '../client.ts';
 import { NODES, type Wiring } from '../config.ts';
 import { createPair } from '../pair.ts';
 import { BOOT_MS, EVENTS, type EventName, type PairEvent, type Site } from './events.ts';
 import { hasFenceDevice, judgeOutage } from './outages.ts';
-import { applyRemedy, findRemedy, warnsOfLoss } from './remedy.ts';
+import { applyRemedy, findRemedy, repairHost, warnsOfLoss } from './remedy.ts';
 import { labelOf, SETUPS, type Sequence, type SequenceStep } from './sequence.ts';
 
 /** Status must reflect a change within this time. */
@@ -26,6 +26,8 @@ const FAILOVER_MS: Millis = 60_000;
 const REMEDY_MS: Millis = 150_000;
 /** A reset or a stop without quorum follows its cause within this time. */
 const AFTERMATH_MS: Millis = 25_000;
+/** Each host may need both a daemon and a system disk. */
+const MAX_REPAIRS = 4;
 const POLL_MS: Millis = 2_000;
 
 /** `generate` returns the cluster.xml for a wiring. */
@@ -112,8 +114,9 @@ async function settle(site: Site, client: Client): Promise<void> {
       ({ id, powered, answers, paused }) => powered && !answers && !paused && !active.has(`mainboard:${id}`),
     );
     const isWaiting = unserved(site, client).some((device) => {
-      const { exemption, remedyOn } = judgeOutage(site, device);
-      return exemption === undefined || (remedyOn !== undefined && !findRemedy(site, remedyOn, device));
+      const { node, obstacle } = judgeOutage(site, device) ?? {};
+      if (node === undefined || !works(world.host(node))) return false;
+      return obstacle === undefined || findRemedy(site, node, device) === undefined;
     });
     if (isBooting || isWaiting || world.drbd.devices.some(({ resync }) => resync !== undefined))
       changedAt = world.now;
@@ -121,40 +124,37 @@ async function settle(site: Site, client: Client): Promise<void> {
   });
 }
 
-/** Resolves with true if a guest needed a command. */
-async function checkRecovery(site: Site, client: Client): Promise<boolean> {
+/** Resolves with true if a guest needed an operator. `repairs` counts the hosts that the operator has made usable. */
+async function checkRecovery(site: Site, client: Client, repairs = 0): Promise<boolean> {
   const { world } = site;
   const violation = (detail: string): Violation => withStatus(site, 'L1', detail);
-  let isHelped = false;
+  let isHelped = repairs > 0;
   await settle(site, client);
   for (const device of world.drbd.devices) {
-    const works = (): boolean => !unserved(site, client).includes(device);
-    if (works() || (isHelped && (await waitFor(site, AFTERMATH_MS, works)))) continue;
-    const { exemption, remedyOn: node, powerOff } = judgeOutage(site, device);
-    if (exemption === undefined)
-      throw violation(`needless wait: ${device.name} is down although a usable host can safely run it`);
-    world.exempt(exemption);
-    if (powerOff !== undefined) {
-      begin(site, { event: 'cords', node: powerOff });
-      await site.run(AFTERMATH_MS);
-      await checkRecovery(site, client);
-      return true;
-    }
+    const isServed = (): boolean => !unserved(site, client).includes(device);
+    if (isServed() || (isHelped && (await waitFor(site, AFTERMATH_MS, isServed)))) continue;
+    const { node, obstacle } = judgeOutage(site, device) ?? {};
     if (node === undefined) continue;
-    const outage = `dead end: ${device.name} is down (${exemption})`;
-    const remedy = findRemedy(site, node, device);
-    if (remedy === undefined) throw violation(`${outage}, and node${node} prints no command that starts it`);
+    if (obstacle === undefined)
+      throw violation(`needless wait: ${device.name} is down although a usable host can safely run it`);
+    const outage = `dead end: ${device.name} is down (${obstacle})`;
+    const remedy = works(world.host(node)) ? findRemedy(site, node, device) : undefined;
+    if (remedy === undefined) {
+      if (repairs === MAX_REPAIRS || !repairHost(site, node))
+        throw violation(`${outage}, and node${node} prints no command that starts it`);
+      await site.run(AFTERMATH_MS);
+      return checkRecovery(site, client, repairs + 1);
+    }
+    world.exempt(obstacle === 'standby' ? obstacle : 'no-proof');
     isHelped = true;
     const { step, text } = remedy;
-    if (exemption === 'stale-copy' && step.command.includes('use-data') && !warnsOfLoss(text, device, node))
+    if (obstacle === 'stale-copy' && step.command.includes('use-data') && !warnsOfLoss(text, device, node))
       throw violation(`${outage}, and node${node} does not report which writes would be lost`);
     applyRemedy(site, remedy);
-    if (await waitFor(site, REMEDY_MS, works)) continue;
+    if (await waitFor(site, REMEDY_MS, isServed)) continue;
     // The remedy also completes a departure that the operator had requested.
-    if (site.active.has(`leave:${node}`) && !world.host(node).hasDaemon) {
-      world.exempt('no-usable-host');
-      continue;
-    }
+    if (site.active.has(`leave:${node}`) && !world.host(node).hasDaemon)
+      return checkRecovery(site, client, repairs);
     // A standby is the operator's own decision, so lifting it takes a command of its own.
     const second = findRemedy(site, node, device);
     if (second !== undefined && [step, second.step].some(({ command }) => command[1] === 'online')) {
@@ -162,7 +162,7 @@ async function checkRecovery(site: Site, client: Client): Promise<boolean> {
       applyRemedy(site, second);
     }
     // A start that has failed is retried after a delay.
-    if (!(await waitFor(site, RECOVERY_MS, works)))
+    if (!(await waitFor(site, RECOVERY_MS, isServed)))
       throw violation(`${outage}, even after "${commandLine(step)}" on node${node}`);
   }
   return isHelped;
