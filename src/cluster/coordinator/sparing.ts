@@ -26,7 +26,7 @@ export interface SparingDeps extends Pick<NodeContext, 'clock' | 'config' | 'log
   readonly view: View;
   readonly membership: Pick<Membership, 'lacksDaemon' | 'keeperBoot' | 'isHeldUnwritable'>;
   readonly lost: () => readonly NodeId[];
-  readonly services: Pick<ServiceController, 'index' | 'entry' | 'ranks' | 'stopWaits'>;
+  readonly services: Pick<ServiceController, 'index' | 'entry' | 'ranks'>;
   readonly unready: ClusterPrerequisites['unready'];
   readonly isGuest: (service: ServiceConfig) => boolean;
   /** See orphaned-migrations.ts. */
@@ -109,16 +109,10 @@ export function createSparing(deps: SparingDeps): (node: NodeId) => string | und
       return targets.length > 0 && !targets.includes(returnsTo(entry));
     }
     if (isMigrating(entry)) return deps.isDownInMigration(service.id, entry);
-    if (entry.after === 'stop' || entry.after === 'disable') return false;
-    if (!lost.includes(entry.owner)) return isStopBlocked(service, lost);
+    if (!lost.includes(entry.owner) || entry.after === 'stop' || entry.after === 'disable') return false;
     const isInterrupted = isOnItsWay(entry) && establishedState(entry) !== 'started';
     const hasCrashed = establishedState(entry) === 'started' && !isRunning(entry.owner);
     return (isInterrupted || hasCrashed) && canStart(service);
-  }
-
-  function isStopBlocked({ id }: ServiceConfig, lost: readonly NodeId[]): boolean {
-    const hasLostDependent = services.index.dependents(id).some((one) => lost.includes(ownerOf(one)));
-    return hasLostDependent && services.stopWaits(id) !== undefined;
   }
 
   /** A lost DRBD connection gets as much time to recover as between members. */
@@ -126,6 +120,17 @@ export function createSparing(deps: SparingDeps): (node: NodeId) => string | und
     const isBlocked = deps.storageAwaitsFence() || config().services.some((one) => isSuspended(one, node));
     const grace = peerGrace(config().heartbeat.deadtime);
     return hasLasted(`storage ${node}`, isBlocked, grace) ? 'I/O is suspended' : undefined;
+  }
+
+  /** Whether a member's copy of one of the node's disks is being updated, or may connect soon, as after a boot. */
+  function awaitsCopies(node: NodeId): boolean {
+    const unusable = services.index.on(node).flatMap((service) => {
+      const copies = members.map((id) => deps.unready(id, service));
+      return copies.flatMap(({ start, copy }) => (start === undefined ? [] : (copy?.fault ?? [])));
+    });
+    const mayConnect = unusable.includes('disconnected');
+    const isOverdue = hasLasted(`copies ${node}`, mayConnect, peerGrace(config().heartbeat.deadtime));
+    return unusable.includes('resyncing') || (mayConnect && !isOverdue);
   }
 
   function whyServiceWaits(node: NodeId): string | undefined {
@@ -147,8 +152,9 @@ export function createSparing(deps: SparingDeps): (node: NodeId) => string | und
     const hasKeeper = membership.keeperBoot(node) !== undefined;
     if (!hasKeeper && dependent === undefined && !services.index.on(node).some(deps.isGuest))
       return undefined;
-    // The fence would suspend the diskless service, so it must not begin only for a start.
-    const need = whyStorageWaits(node) ?? (dependent === undefined ? whyServiceWaits(node) : undefined);
+    // A start does not justify a fence that would leave another service without its data.
+    const isNeeded = awaitsCopies(node) || dependent !== undefined;
+    const need = whyStorageWaits(node) ?? (isNeeded ? undefined : whyServiceWaits(node));
     if (need !== undefined) {
       deps.log.warn(
         { node: name, reason: need },
@@ -156,8 +162,9 @@ export function createSparing(deps: SparingDeps): (node: NodeId) => string | und
       );
       return undefined;
     }
-    return dependent === undefined
-      ? 'a fence would restore no service'
-      : `${dependent} has no local disk, and is using the copy on ${name}`;
+    if (dependent !== undefined) return `${dependent} has no local disk, and is using the copy on ${name}`;
+    return isNeeded
+      ? `DRBD has not updated the other copies of the disks on ${name} yet`
+      : 'a fence would restore no service';
   };
 }

@@ -193,6 +193,20 @@ test('a host with a keeper is not mistaken for one that is booting, when the gue
   expect(pair.outcome()).toEqual({ losses: [1, 1], servers: [1, 1] });
 });
 
+test('a start waits until DRBD has updated the copy that the guest of the fenced host will need', async () => {
+  const pair = await started();
+  await pair.command('disable');
+  setCable(pair, 'no-carrier');
+  await pair.run(30_000);
+  pair.world.drbd.setResyncTime(70_000);
+  setCable(pair, 'up');
+  await pair.loseDaemon();
+  await pair.command('enable');
+  await pair.run(15_000);
+  expect(pair.outcome().losses).toEqual([0, 0]);
+  await pair.takesOver();
+});
+
 test('a host is fenced if its daemon died while it was starting a guest', async () => {
   const pair = await started();
   await pair.command('disable');

@@ -57,8 +57,15 @@ export function coordinatorOn(
       afterGrace: () => async () => undefined,
       cutOff: () => Promise.resolve({ sign: undefined, reached: false }),
     },
-    membership: { peer: () => undefined, couldJoin: () => false, lacksDaemon: () => false, membersSince: 0 },
+    membership: {
+      peer: () => undefined,
+      couldJoin: () => false,
+      lacksDaemon: () => false,
+      keeperBoot: () => undefined,
+      membersSince: 0,
+    },
     storageAwaitsFence: () => false,
+    silentNetworks: () => [],
     rpc: {
       fence: () => Promise.resolve(new Error('no node is lost')),
       echoAge: async () => undefined,
