@@ -196,9 +196,7 @@ describe('a hold', () => {
     ['at startup does not cover a daemon restart', { startUp: true, held: always }, 'lost'],
     ['at startup covers a node that cannot write', FIRST, 'held'],
     ['at startup continues if all services run', { ...FIRST, was: 'held', web, report: 'running' }, 'held'],
-    ['at startup ends if a service has stopped', { ...FIRST, web }, 'lost'],
-    ['at startup ends if only another service runs', { ...FIRST, web, otherReport: 'running' }, 'lost'],
-    ['at startup ends if a service is waiting', { ...FIRST, web: entry('stopped') }, 'lost'],
+    ['at startup begins even if a service has stopped', { ...FIRST, web }, 'held'],
     ['at startup ends with another loss', { ...FIRST, ...SECOND_LOSS }, 'lost'],
     ['at startup does not cover a fenced node', { ...FIRST, was: 'fenced' }, 'lost'],
   ])('%s', expectStanding);

@@ -64,7 +64,14 @@ async function isRenewed(servers: Readonly<Record<string, Server>>, isUpgraded =
   const extend = (next: number): void => {
     end = next;
   };
-  const lease = { isOver: () => false, settings: () => settings, end: () => end, extend, record: () => true };
+  const lease = {
+    isOver: () => false,
+    settings: () => settings,
+    end: () => end,
+    extend,
+    record: () => true,
+    checkFeeder() {},
+  };
   void runLeaseKeeper({ clock, datagrams, random, lease });
   await timeline.run(LEASE, () => {});
   return end > LEASE;
