@@ -86,6 +86,7 @@ test.each<[keyof typeof CLUSTERS, FailureKind, number]>([
   ['witness', 'links-down', 1],
   ['self', 'power-loss', 1],
   ['lease', 'power-loss', 1],
+  ['lease', 'daemon-hang', 1],
   ['pdu', 'power-loss', 2],
 ])('%s: %s of node %i', async (name, kind, node) => {
   const config = CLUSTERS[name];

@@ -35,12 +35,15 @@ function failoverLines(
     { text: node },
     ...Object.keys(FAILURES).map((kind) => {
       const time = failures.find((one) => one.kind === kind)?.time;
-      return time ? { text: tenths(time.total) } : { text: 'manual', paint: palette.careful };
+      if (time) return { text: tenths(time.total) };
+      return kind === 'daemon-hang' ? { text: 'no fence' } : { text: 'manual', paint: palette.careful };
     }),
   ]);
   const assumed = failover.filter(({ assumedFence }) => assumedFence !== undefined);
   const names = listed(assumed.map(({ node }) => node));
-  const isManual = failover.some(({ failures }) => failures.some(({ time }) => time === null));
+  const isManual = failover.some(({ failures }) =>
+    failures.some(({ kind, time }) => time === null && kind !== 'daemon-hang'),
+  );
   const unarmed = nodes.filter(({ fencing }) => fencing?.armed === 'no' && fencing.alone !== true);
   const blocked = failover.filter(
     ({ node, failures }) =>
