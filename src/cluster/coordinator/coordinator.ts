@@ -42,6 +42,8 @@ import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId, NodeRecord } from '#src/membership/types.ts';
 import { canMoveExternally, migratableAmong, mustLend } from '#src/resources/migratable.ts';
+import { isMigrating } from '#src/resources/rules/migrating.ts';
+import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import { isOverdue } from '#src/resources/rules/unmanaged.ts';
 import { createViewFences, type ViewFencesDeps } from './fences.ts';
 import { partitionWarning } from './partition-warning.ts';
@@ -83,6 +85,8 @@ export interface Coordinator extends CoordinatorParts {
     /** Must be called when the known differences between DRBD copies have changed. */
     differencesChanged(): void;
   };
+  /** Whether a guest has long been down in a migration to or from the absent node. */
+  hasStrandedGuest(node: NodeId): boolean;
   /** Why no optional move may begin now. */
   movesBlocked(): string | undefined;
   /** Admits a node that a fence loop excludes, on an operator's request. Resolves with whether that was committed. */
@@ -217,9 +221,10 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     changed,
   });
 
+  const isDownInMigration = watchOrphanedMigrations({ ...deps, members, nodeName });
   const whySpared = createSparing({
     ...deps,
-    isDownInMigration: watchOrphanedMigrations({ ...deps, members, nodeName }),
+    isDownInMigration,
     ledger: deps.currentLedger,
     nodeName,
     lost: fences.lost,
@@ -389,6 +394,11 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     decisionsBlocked,
     startsBlocked,
     movesBlocked,
+    hasStrandedGuest: (node) =>
+      config().services.some(({ id }) => {
+        const entry = services.entry(id);
+        return isMigrating(entry) && mayRunOn(entry).includes(node) && isDownInMigration(id, entry);
+      }),
     recordLeft(node) {
       if (stopped) return Promise.resolve(false);
       gone.add(node);

@@ -101,3 +101,22 @@ test.each(['source', 'target'] as const)(
     expect(world.host(nodes[side]).losses).toBe(1);
   },
 );
+
+test.each([
+  { side: 'source', hasGuard: true },
+  { side: 'target', hasGuard: true },
+  { side: 'target', hasGuard: false },
+] as const)(
+  'a $side that cannot write is fenced only for a paused guest (guard: $hasGuard)',
+  async ({ side, hasGuard }) => {
+    const { world } = await started();
+    world.apply({ kind: 'behave', service: ID, node: 1, operation: 'migrate', manner: 'slow' });
+    const nodes = await migrateUntil(world, 'copying');
+    if (!hasGuard) world.services.killGuard(ID, nodes.target);
+    world.apply({ kind: 'disk', node: nodes[side], mode: 'read-only' });
+    // This change makes the node detect its fault before the migration is complete.
+    world.apply({ kind: 'operator', node: 1, verb: 'freeze', service: 'service:guest2' });
+    await world.run(150_000);
+    expect([world.where(ID).length, world.host(nodes[side]).losses]).toEqual([1, Number(!hasGuard)]);
+  },
+);
