@@ -1,7 +1,7 @@
 /** The catalog of waits: each code with its severity, area, text and the ways in which it ends. */
 import { type Advice, advise, joined } from './advise.ts';
-import { by, firstOf, times } from './format.ts';
-import { picket, startDaemon } from './picket.ts';
+import { by, firstOf, listed, times } from './format.ts';
+import { confirmDown, picket, startDaemon } from './picket.ts';
 import {
   APPLY_CHANGE,
   cancelReturns,
@@ -761,6 +761,21 @@ export const WAITS = {
     render: ({ cause, effect, lacksWitness }: Named<'cause' | 'effect'> & { lacksWitness?: boolean }) => ({
       summary: `quorum lost (${cause}): ${effect}`,
       ends: ['enough nodes are connected again', ...(lacksWitness ? WITNESS_REMEDIES : [])],
+    }),
+  },
+  'quorum.waivable': {
+    area: 'quorum',
+    meaning:
+      "Too many nodes are missing for quorum. An operator's confirmation of all of them replaces their votes.",
+    render: ({ nodes, premise }: Named<'premise'> & Nodes) => ({
+      summary: `no services start without ${listed(nodes)}`,
+      ends: [
+        'enough votes return',
+        advise`if you have verified that ${premise}, continue with this node's state, which lacks any later changes of cluster.xml or of the services, and run: ${joined(
+          nodes.map((node) => advise`${confirmDown(node)}`),
+          ' and ',
+        )}`,
+      ],
     }),
   },
   'witness.vote-pending': {

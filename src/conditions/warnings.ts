@@ -8,7 +8,7 @@ import { commonCpuRemedy, lacksFeatures, restartRemedy } from './cpu-text.ts';
 import { onlyCopyText, rescueAdvice } from './deleted-image.ts';
 import { REPAIR_WATCHDOG } from './drill.ts';
 import { allowPort, type BlockedPort, cannotConnect } from './firewall.ts';
-import { by, firstOf } from './format.ts';
+import { by, firstOf, listed } from './format.ts';
 import { HOST_FAULTS } from './host-faults.ts';
 import { type NetworkFault, networkFault, repairNetwork, skipProbes } from './networks.ts';
 import { picket } from './picket.ts';
@@ -713,6 +713,18 @@ export const WARNINGS = {
     render: ({ address, cause, ...use }: Named<'address' | 'cause'> & WitnessUse) => ({
       summary: `the witness (${address}) cannot store its vote (${cause}), so ${withoutWitness(use)}`,
       remedies: [REPAIR_WITNESS_DISK],
+    }),
+  },
+  'quorum.waived': {
+    severity: 'warning',
+    area: 'quorum',
+    meaning:
+      'An operator has made a minority continue, so the other nodes must stay disconnected from power until they can rejoin it.',
+    render: ({ nodes, survivors }: { nodes: readonly string[]; survivors: readonly string[] }) => ({
+      summary: `the votes of ${listed(nodes)} are waived, and a node that boots without reaching ${listed(survivors)} could start the same services`,
+      remedies: [
+        advise`power on ${listed(nodes)} only while Picket runs on ${listed(survivors)} and the network between them works`,
+      ],
     }),
   },
   'witness.waived': {

@@ -59,8 +59,8 @@ export interface MembershipDelegate
   disksDown?(): Heartbeat['disksDown'];
   feedsBmc?(): boolean;
   lacksWitness?(): boolean;
-  /** Whether this node currently uses the two-node rule although the cluster has a witness. */
-  isIndependent?(): boolean;
+  /** The votes as this node counts them now, which can differ from the configured ones. */
+  votes?(): Votes;
   /** False if a vote from the witness is not enough to fence the nodes that are missing at startup. */
   mayFenceAtStartUp?(): boolean;
   /** See Heartbeat.race. */

@@ -225,7 +225,7 @@ export class Membership {
       recheck: () => this.consider(),
       votePromised: () => delegate.votePromised?.() === true,
       mayFenceAtStartUp: () => delegate.mayFenceAtStartUp?.() !== false,
-      isIndependent: () => delegate.isIndependent?.() === true,
+      votes: () => delegate.votes?.() ?? config.votes,
       quorate: () => delegate.quorate?.() !== false,
       unread: () =>
         this.peers().flatMap(({ id, unreadFor = Infinity }) => (unreadFor < config.deadtime ? id : [])),

@@ -18,6 +18,8 @@ export interface ProposalInput {
   readonly eligibleSince: Millis;
   /** The eligible peers that have finished joining and either have a view or are changing it. Excludes this node. */
   readonly viewHolders: readonly NodeId[];
+  /** These nodes coordinate a view only until a voter can, because the rules of a pair apply to its two voters. */
+  readonly nonVoters?: readonly NodeId[];
   /** The coordinator has reported no view for over a deadtime, so it cannot form one (its disk may have failed). */
   readonly coordinatorStuck: boolean;
   /** Called only while neither this node nor any eligible peer has a view. */
@@ -55,7 +57,7 @@ function withoutView(input: ProposalInput): ProposalDecision {
   const decision = input.startUp();
   if (decision.kind !== 'form') return { kind: 'start-up', decision };
   // The node with the lowest ID proposes. It may still be probing its services, so the other nodes wait for it.
-  const rank = eligible.findIndex((member) => sameMember(member, self));
+  const rank = votersFirst(input, eligible).findIndex((member) => sameMember(member, self));
   const at = eligibleSince + rank * deadtime;
   if (now < at) return { kind: 'later', at };
   return { kind: 'propose', members: eligible, startUp: decision.keepsProofs !== true, why: decision.why };
@@ -63,9 +65,14 @@ function withoutView(input: ProposalInput): ProposalDecision {
 
 function withView(input: ProposalInput, installed: View): ProposalDecision {
   const { active, eligible, now, self } = input;
-  if (active && sameMembers(installed.members, eligible) && !input.coordinatorStuck)
-    return { kind: 'nothing' };
-  const at = turnOf(input, installed);
+  const isSettled = active && sameMembers(installed.members, eligible) && !input.coordinatorStuck;
+  const takesOver =
+    input.nonVoters?.includes(installed.epoch.proposer) === true &&
+    !input.nonVoters.includes(self.id) &&
+    votersFirst(input, eligible)[0]?.id === self.id;
+  if (isSettled && !takesOver) return { kind: 'nothing' };
+  // A voter that has just joined must first have had quorum, or its view would distrust the proofs about missing nodes.
+  const at = isSettled ? input.eligibleSince + input.deadtime : turnOf(input, installed);
   if (at === undefined) return { kind: 'nothing' };
   if (now < at) return { kind: 'later', at };
   const removed = installed.members
@@ -78,8 +85,13 @@ function withView(input: ProposalInput, installed: View): ProposalDecision {
     added.length > 0 ? `with ${added.join(', ')}` : '',
     removed.length > 0 ? `without ${removed.join(', ')}` : '',
   ];
-  const reason = why.filter(Boolean).join(' ') || 'the last proposal failed';
+  const reason =
+    why.filter(Boolean).join(' ') || (isSettled ? 'the coordinator has no vote' : 'the last proposal failed');
   return { kind: 'propose', members: eligible.length > 0 ? eligible : [self], startUp: false, why: reason };
+}
+
+function votersFirst({ nonVoters = [] }: ProposalInput, members: readonly Member[]): readonly Member[] {
+  return members.toSorted((a, b) => Number(nonVoters.includes(a.id)) - Number(nonVoters.includes(b.id)));
 }
 
 /** Returns when this node may propose, or undefined if another node is responsible. */
@@ -87,7 +99,7 @@ function turnOf(input: ProposalInput, installed: View): Millis | undefined {
   const { self, eligible, viewHolders, active, keepalive, deadtime, inactiveSince, eligibleSince } = input;
   const coordinator = { id: installed.epoch.proposer, incarnation: installed.epoch.incarnation };
   const holders = eligible.filter((member) => sameMember(member, self) || viewHolders.includes(member.id));
-  const rank = holders.findIndex((member) => sameMember(member, self));
+  const rank = votersFirst(input, holders).findIndex((member) => sameMember(member, self));
   const outsiders = holders.some((member) => !includesMember(installed.members, member));
   const isCoordinator = sameMember(coordinator, self);
   const coordinatorIsHere = includesMember(eligible, coordinator) && viewHolders.includes(coordinator.id);

@@ -11,7 +11,7 @@ import type { MembershipConfig, MembershipDelegate } from './membership-types.ts
 import { isHeard } from './peer-machine.ts';
 import { createProposalDelay } from './proposal-delay.ts';
 import { decideProposal, type ProposalDecision } from './proposal-policy.ts';
-import { judgeQuorum } from './quorum.ts';
+import { hasMajority, judgeQuorum, type Votes } from './quorum.ts';
 import { decideStartUp } from './start-up.ts';
 import type { Member, NodeId } from './types.ts';
 import type { Viewless } from './viewless.ts';
@@ -40,7 +40,7 @@ export interface ProposerDeps extends Pick<AdmissionDeps, 'self' | 'agreement' |
   readonly recheck: () => void;
   readonly votePromised: () => boolean;
   /** See MembershipDelegate. */
-  readonly isIndependent: () => boolean;
+  readonly votes: () => Votes;
   readonly mayFenceAtStartUp: () => boolean;
   readonly quorate: () => boolean;
   /** The nodes whose addresses have sent unreadable datagrams within the last deadtime. */
@@ -144,6 +144,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
       return heartbeat !== undefined && heartbeat.state !== 'joining';
     });
     const { view, activeView } = deps.agreement();
+    const { nodes, otherVersions } = deps.votes();
     return decideProposal({
       now,
       self,
@@ -155,6 +156,8 @@ export function createProposer(deps: ProposerDeps): Proposer {
       eligible,
       eligibleSince: delay.settledSince(eligibleSince),
       viewHolders: holders.map((member) => member.id),
+      // Nodes that count differently would keep taking over from each other.
+      nonVoters: otherVersions === undefined ? nodes.flatMap(({ id, votes }) => (votes === 0 ? id : [])) : [],
       startUp: () => startUp(now),
       notBefore,
       keepalive: config.keepalive,
@@ -165,8 +168,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
   function startUp(now: Millis): ReturnType<typeof decideStartUp> {
     const here = eligible.map((member) => member.id);
     const { ledger, known } = deps.agreement();
-    const isIndependent = deps.isIndependent();
-    const votes = isIndependent ? { ...config.votes, twoNode: true } : config.votes;
+    const votes = deps.votes();
     const promised = deps.votePromised();
     const unread = deps.unread();
     const decides = votes.nodes.length > 2 || votes.witness !== undefined;
@@ -191,12 +193,12 @@ export function createProposer(deps: ProposerDeps): Proposer {
       initdead: config.initdead,
       ledger,
       known,
-      quorateByVotes: decides && judgeQuorum({ ...votes, twoNode: false }, here, promised).quorate,
+      quorateByVotes: decides && hasMajority(votes, here, promised),
       quorate: judgeQuorum(votes, here, promised).quorate,
       startupFencing: config.startupFencing && deps.mayFenceAtStartUp(),
       quorateWithWitness: votes.witness !== undefined && judgeQuorum(votes, here, true).quorate,
       resumes: canResume
-        ? { ...config, isTwoNode: !decides || isIndependent, refusing: refusing(now) }
+        ? { ...config, isTwoNode: !decides || votes.twoNode, refusing: refusing(now) }
         : undefined,
     });
   }

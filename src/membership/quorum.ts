@@ -11,6 +11,10 @@ export interface Votes {
   readonly isWitnessSpare?: true;
   /** The nodes whose votes another daemon may count differently, because a change of cluster.xml is unfinished. */
   readonly unsettled?: readonly NodeId[];
+  /** Groups of nodes that need no other votes, so that a majority of one group has quorum. See ledger/witness-role.ts. */
+  readonly sufficient?: readonly (readonly NodeId[])[];
+  /** The other versions during a change of a node's votes. Their majorities need not overlap, so quorum requires all. */
+  readonly otherVersions?: readonly Votes[];
 }
 
 export interface QuorumVerdict {
@@ -28,9 +32,32 @@ export interface QuorumVerdict {
  * witness's vote.
  */
 export function judgeQuorum(votes: Votes, members: readonly NodeId[], witnessed = false): QuorumVerdict {
+  const verdicts = [votes, ...(votes.otherVersions ?? [])].map((version) => {
+    const counted = count(version, members, witnessed);
+    const isEnough = (group: readonly NodeId[]): boolean =>
+      2 * group.filter((id) => members.includes(id)).length > group.length;
+    return !counted.quorate && version.sufficient?.some(isEnough) === true
+      ? { quorate: true, reason: `${counted.reason}; the missing votes are waived` }
+      : counted;
+  });
+  return verdicts.reduce((first, other) =>
+    first.quorate && !other.quorate
+      ? { ...other, reason: `${other.reason}, while the votes are being changed` }
+      : first,
+  );
+}
+
+/** Whether the members have more than half of the votes, so that no other partition can have that too. */
+export function hasMajority(votes: Votes, members: readonly NodeId[], witnessed = false): boolean {
+  return [votes, ...(votes.otherVersions ?? [])].every(
+    (version) => count({ ...version, twoNode: false }, members, witnessed).quorate,
+  );
+}
+
+function count(votes: Votes, members: readonly NodeId[], witnessed: boolean): QuorumVerdict {
   const present = sum(votes.nodes.filter((node) => members.includes(node.id)));
-  if (votes.twoNode && votes.nodes.length === 2) {
-    return { quorate: present > 0, reason: `two-node rule, ${members.length} of 2 nodes`, isContested: true };
+  if (votes.twoNode && votes.nodes.filter((node) => node.votes > 0).length === 2) {
+    return { quorate: present > 0, reason: `two-node rule, ${present} of 2 nodes`, isContested: true };
   }
   // A daemon that does not count an unsettled node can have a majority with the witness.
   const isSpare = votes.isWitnessSpare === true && !members.some((id) => votes.unsettled?.includes(id));

@@ -161,9 +161,9 @@ function serviceCommand(
 function ensurePrecondition({ world, invariants }: AdviceParts, { command, condition }: Step): boolean {
   switch (condition?.kind) {
     case 'node-is-off': {
-      const target = idOf(world, condition.node);
-      if (target === undefined || world.host(target).powered) return false;
-      invariants.nodeProven(target);
+      const targets = world.hosts.filter(({ name }) => condition.node.split(/,? /).includes(name));
+      if (targets.length === 0 || targets.some(({ powered }) => powered)) return false;
+      for (const { id } of targets) invariants.nodeProven(id);
       return true;
     }
     case 'service-is-stopped': {

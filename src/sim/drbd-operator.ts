@@ -3,6 +3,7 @@ import { hasCode } from '#src/conditions/catalog.ts';
 import type { Step } from '#src/conditions/step.ts';
 import { applyChoice, type Device, isSplit } from './drbd-device.ts';
 import { drbdadm } from './drbd-tools.ts';
+import { keepUnplugged } from './unplugged.ts';
 import type { World } from './world-type.ts';
 
 /** Runs `picket drbd use-data` as the CLI does, with a dry run first. Returns true if a decision may be needed. */
@@ -30,6 +31,7 @@ export function useAllData(world: World, node: number, confirmDown: boolean): bo
       device.connected ? [] : world.drbd.side(device, node),
     );
     for (const side of sides) side.chosen ||= side.role !== 'Primary' && side.disk !== 'Inconsistent';
+    for (const { id, powered } of world.hosts) if (confirmDown && !powered) keepUnplugged(world, id, false);
     await daemon.drbd.useAllData(command);
   });
   return true;

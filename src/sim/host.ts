@@ -46,6 +46,8 @@ export interface SimHost extends Powered {
   readonly hasClusterKey: boolean;
   /** Installs the cluster's key file, and restarts a daemon that uses a different one. */
   copyKey(): void;
+  /** Postpones the next power-on until the condition holds. */
+  keepOffUntil(isDue: () => boolean): void;
   /** Installs a new system on an empty disk, with a key file of its own. */
   reinstall(): void;
   /** Starts the daemon of a host that is up and has none running. */
@@ -136,6 +138,7 @@ export function createHost(deps: HostDeps): SimHost {
   const bmc = createSimBmcTimer(timeline, watchdog);
   let powered = false;
   let mains = false;
+  let mayPowerOn: (() => boolean) | undefined;
   let booted = false;
   let boots = 0;
   let losses = 0;
@@ -293,7 +296,12 @@ export function createHost(deps: HostDeps): SimHost {
       disk.powerLost(dice, deps.torn);
       deps.powerLost();
     },
+    keepOffUntil(isDue) {
+      mayPowerOn = isDue;
+    },
     powerOn() {
+      if (!powered && mayPowerOn?.() === false) return void timeline.after(1_000, host.powerOn);
+      mayPowerOn = undefined;
       mains = true;
       if (powered) return;
       powered = true;

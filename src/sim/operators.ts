@@ -11,6 +11,7 @@ import type { Step } from '#src/conditions/step.ts';
 import type { Action } from './action.ts';
 import type { SimHost } from './host.ts';
 import type { DirectiveInvariants } from './rules/directive-invariants.ts';
+import { keepUnplugged } from './unplugged.ts';
 import type { World } from './world-type.ts';
 
 type Of<K extends Action['kind']> = Extract<Action, { readonly kind: K }>;
@@ -159,6 +160,7 @@ async function confirmDown(
   const host = world.host(target);
   const { losses, powered } = host;
   const request = { node: host.name, who: 'operator', ...(althoughPowerIsOn && { althoughPowerIsOn }) };
+  if (!powered) keepUnplugged(world, target, true);
   const result = await daemon.confirmDown(request);
   if (!powered && host.losses === losses && !host.powered) directives.confirmed(node, target, result);
   return result;

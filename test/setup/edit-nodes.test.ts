@@ -138,3 +138,39 @@ test.each([
     expect(nodesOf(less)).toHaveLength(1);
   }
 });
+
+const votesIn = (file: string): string =>
+  good(file)
+    .nodes.map(({ votes }) => votes)
+    .join('');
+const withDrbd = (file: string): string =>
+  file.replace(/(<rm\b[^>]*)\/>/, '$1><service name="db"><drbd name="db" resource="db"/></service></rm>');
+const D = { ...C, name: 'd', ips: ['10.0.0.4'], bmc: C.bmc && { ...C.bmc, ip: '10.0.9.4' } };
+
+test.each([
+  { witness: '10.0.0.9', drbd: true, three: '110', four: '1100' },
+  { witness: '10.0.0.9', drbd: false, three: '110', four: '1111' },
+  { witness: undefined, drbd: true, three: '110', four: '1100' },
+  { witness: undefined, drbd: false, three: '111', four: '1111' },
+])('the votes of a growing pair (witness $witness, DRBD $drbd)', ({ witness, drbd, three, four }) => {
+  const plain = initialized(2, witness, false);
+  const pair = drbd ? withDrbd(plain) : plain;
+  const grown = added(pair);
+  expect([votesIn(grown), votesIn(added(grown, D))]).toEqual([three, four]);
+  expect(loadConfig(grown, 'cluster.xml', agents, true).problems).toEqual(
+    loadConfig(pair, 'cluster.xml', agents, true).problems,
+  );
+  for (const name of ['a', 'b', 'c']) {
+    const { twoNode, witness: kept } = good(removed(grown, name, ROUTER)).quorum;
+    expect([votesIn(removed(grown, name, ROUTER)), twoNode, kept]).toEqual([
+      '11',
+      witness === undefined,
+      good(pair).quorum.witness,
+    ]);
+  }
+});
+
+test('a third node gets a vote while a member has the previous release', () => {
+  const pair = initialized(2, '10.0.0.9', true);
+  expect(votesIn(text(addNode(pair, good(pair), C, [], false)))).toBe('111');
+});

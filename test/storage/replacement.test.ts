@@ -41,6 +41,7 @@ async function withThirdHost(change = (text: string) => text, design: DesignName
 function expectReplaced(world: World): void {
   expect([0, 1, 2].map((index) => contentsOn(world, index))).toEqual([DATA, DATA, DATA]);
   expect(nodesOf(world)).toEqual({ db: 'node1 node3', web: 'node1 node3' });
+  expect(configOf(world.clusterXml).nodes.map(({ votes }) => votes)).toEqual([1, 0, 1]);
   expect(
     world.hosts.map(({ resources }) => [...resources.values()].map(({ network }) => network).join()),
   ).toEqual(['Connected,Connected,Connected', '', 'Connected,Connected,Connected']);

@@ -9,8 +9,8 @@ export const WITNESS: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/ledger/witness-role.ts',
-        find: 'return role.optional !== true || former.some(',
-        replace: 'return true || former.some(',
+        find: 'return role.optional !== true || possibleSupporters(',
+        replace: 'return true || possibleSupporters(',
       },
     ],
     seeds: 1,

@@ -3,7 +3,7 @@
 import { withOwnReading } from '#src/config/import/own-reading.ts';
 import { writeXml, type XmlText } from '#src/config/import/xml-text.ts';
 import { fenceDeviceElements, fenceMethods, hasFencing, type NodeFencing } from './node-fencing.ts';
-import { deriveQuorum } from './quorum-settings.ts';
+import { deriveQuorum, staysPair } from './quorum-settings.ts';
 
 export interface ClusterAnswers {
   readonly name: string;
@@ -54,11 +54,9 @@ export function clusterText(answers: ClusterAnswers): string {
     ],
   };
   const devices = fenceDeviceElements(nodes);
-  const quorum = deriveQuorum({
-    nodes: nodes.length,
-    hasWitness: witness !== undefined,
-    hasSelfFencing: watchdog,
-  });
+  const shape = { nodes: nodes.length, hasWitness: witness !== undefined, hasSelfFencing: watchdog };
+  const quorum = deriveQuorum(shape);
+  const hasVote = (index: number): boolean => index < 2 || !staysPair(shape, false);
   const children: readonly XmlText[] = [
     heartbeat,
     ...(witness === undefined ? [] : [one('witness', { address: witness })]),
@@ -67,7 +65,7 @@ export function clusterText(answers: ClusterAnswers): string {
     ...(quorum.policy === undefined ? [] : [one('cman', { no_quorum_policy: quorum.policy })]),
     {
       name: 'clusternodes',
-      children: nodes.map((node, index) => clusterNode(node, index + 1, links)),
+      children: nodes.map((node, index) => clusterNode(node, index + 1, links, hasVote(index))),
     },
     ...(devices.length === 0 ? [] : [{ name: 'fencedevices', children: devices }]),
     ...(nodes.every(hasFencing) ? [] : [one('fence_daemon', { allow_none: 'yes' })]),
@@ -78,13 +76,18 @@ export function clusterText(answers: ClusterAnswers): string {
   return text.replace('\n', `\n${REMARK}`);
 }
 
-export function clusterNode(node: NodeAnswers, id: number, links: readonly string[]): XmlText {
+export function clusterNode(
+  node: NodeAnswers,
+  id: number,
+  links: readonly string[],
+  hasVote: boolean,
+): XmlText {
   const { name, ips } = node;
   const addresses = links.map((link, index) => ({ name: 'address', attributes: { link, ip: ips[index] } }));
   const methods = fenceMethods(node);
   return {
     name: 'clusternode',
-    attributes: { name, nodeid: String(id) },
+    attributes: { name, nodeid: String(id), ...(!hasVote && { votes: '0' }) },
     children: [...addresses, ...(methods.length === 0 ? [] : [{ name: 'fence', children: methods }])],
   };
 }

@@ -2,7 +2,8 @@
 
 import { serviceNodeEdits } from '#src/config/edit/service-nodes.ts';
 import { elementLines } from '#src/config/import/xml-text.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
+import { pairOf } from '#src/config/membership/pair.ts';
+import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { isSameNode } from '#src/config/node-names.ts';
 import { type Edit, type EditedText, editCluster, insertion, removal } from '#src/config/xml/edit.ts';
 import type { ElementPlace } from '#src/config/xml/places.ts';
@@ -11,25 +12,38 @@ import type { CopyHolders } from '#src/preflight/drbd/stranded-copies.ts';
 import { resourcesOf } from '#src/preflight/drbd/stranded-copies.ts';
 import type { Problem } from './answers.ts';
 import { clusterNode, type NodeAnswers } from './cluster-text.ts';
-import { hasSelfMethod, quorumEdits, shapeOf } from './edit-quorum.ts';
+import { hasSelfMethod, quorumEdits, shapeOf, voteEdits } from './edit-quorum.ts';
 import { fenceDeviceElements } from './node-fencing.ts';
-import { deriveQuorum } from './quorum-settings.ts';
+import { deriveQuorum, staysPair } from './quorum-settings.ts';
 
-/** `config` is the parsed text. The services whose DRBD copies are in `holders` stay limited to those nodes. */
+/**
+ * `config` is the parsed text. The services whose DRBD copies are in `holders` stay limited to those nodes. Unless
+ * `isUpgraded`, a member has a release that cannot handle a node without a vote.
+ */
 export function addNode(
   text: string,
   config: ClusterConfig,
   node: NodeAnswers,
   holders: readonly CopyHolders[] = [],
+  isUpgraded = true,
 ): EditedText | Problem {
   // A new node gets an ID above all existing ones, so that gaps left by removed nodes are not reused.
   const id = Math.max(...config.nodes.map((one) => one.id)) + 1;
-  const change = { nodes: config.nodes.length + 1, ...(node.self && { hasSelfFencing: true }) };
+  const grown = {
+    ...shapeOf(config),
+    nodes: config.nodes.length + 1,
+    ...(node.self && { hasSelfFencing: true }),
+  };
+  const isPair = pairOf(config.nodes).length > 0;
+  const hasVote = !(isUpgraded && isPair && staysPair(grown, resourcesOf(config.services).length > 0));
+  const promoted = hasVote && isPair ? withoutVote(config.nodes) : [];
+  const change = { ...grown, voters: (grown.voters ?? 0) + promoted.length + Number(hasVote) };
   const nodes = [...config.nodes, { ...node, id }];
   return editCluster(text, (body, places) => {
-    const element = elementLines(clusterNode(node, id, config.heartbeat.links));
+    const element = elementLines(clusterNode(node, id, config.heartbeat.links, hasVote));
     const edits = [
       insertion(body, places, 'clusternodes', ['clusternode'], element),
+      ...promotions(body, places, promoted),
       ...quorumEdits(body, places, config, change),
       ...serviceNodeEdits(body, places, missingLimits({ ...config, nodes }, holders), nodes),
     ];
@@ -40,6 +54,41 @@ export function addNode(
   });
 }
 
+export function withoutVote(nodes: readonly NodeConfig[]): readonly NodeConfig[] {
+  return nodes.filter(({ votes }) => votes === 0);
+}
+
+export function promotions(
+  text: string,
+  places: readonly ElementPlace[],
+  nodes: readonly NodeConfig[],
+): readonly Edit[] {
+  return nodes.flatMap(({ name }) => voteEdits(text, nodeElements(text, places, name), true));
+}
+
+export function moveVote(text: string, from: string, to: string): EditedText | Problem {
+  return editCluster(text, (body, places) => [
+    ...voteEdits(body, nodeElements(body, places, from), false),
+    ...voteEdits(body, nodeElements(body, places, to), true),
+  ]);
+}
+
+function nodeElements(text: string, places: readonly ElementPlace[], name: string): readonly ElementPlace[] {
+  return places.filter(
+    (place) => place.name === 'clusternode' && isSameNode(name, nameOf(text, place) ?? ''),
+  );
+}
+
+/** The node that takes over the vote of a removed node of a pair. It is the one that the most services are limited to. */
+function heirOf({ nodes, services }: ClusterConfig, remaining: readonly NodeConfig[]): readonly NodeConfig[] {
+  if (pairOf(nodes).every((voter) => remaining.includes(voter))) return [];
+  const uses = ({ name }: NodeConfig): number =>
+    services.filter((service) => service.nodes?.some((one) => isSameNode(one, name))).length;
+  return withoutVote(remaining)
+    .toSorted((a, b) => uses(b) - uses(a))
+    .slice(0, 1);
+}
+
 /** `router` becomes the ping target of a remaining pair that needs one. */
 export function removeNode(
   text: string,
@@ -48,7 +97,11 @@ export function removeNode(
   router?: string,
 ): EditedText | Problem {
   const nodes = config.nodes.filter((node) => node.name.toLowerCase() !== name.toLowerCase());
-  const shape = shapeOf({ ...config, nodes });
+  const heir = heirOf(config, nodes);
+  const shape = shapeOf({
+    ...config,
+    nodes: nodes.map((node) => (heir.includes(node) ? { ...node, votes: 1 } : node)),
+  });
   if (nodes.some(hasSelfMethod) && !deriveQuorum(shape).canSelfFence)
     return {
       problem: [
@@ -90,6 +143,7 @@ export function removeNode(
     return [
       ...[node, ...others].map((place) => removal(body, place)),
       ...lists.flatMap((place) => addressRemoval(body, place, name) ?? []),
+      ...promotions(body, places, heir),
       ...quorumEdits(body, places, config, shape, router),
       ...serviceNodeEdits(body, places, new Map(limits), nodes),
     ];

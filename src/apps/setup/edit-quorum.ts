@@ -13,6 +13,7 @@ export function hasSelfMethod({ fence }: NodeConfig): boolean {
 export function shapeOf({ nodes, quorum }: ClusterConfig): ClusterShape {
   return {
     nodes: nodes.length,
+    voters: nodes.filter(({ votes }) => votes > 0).length,
     hasWitness: quorum.witness !== undefined,
     hasSelfFencing: nodes.some(hasSelfMethod),
   };
@@ -42,11 +43,18 @@ export function quorumEdits(
   const { policy, needsPingTarget } = deriveQuorum(after);
   const changesVotes = after.nodes !== before.nodes || after.hasWitness !== before.hasWitness;
   const cman = {
-    // The defaults of these attributes follow from the nodes and the witness.
-    ...(changesVotes && { two_node: undefined, expected_votes: undefined }),
+    // The defaults of these attributes follow from the nodes and the witness, unless a pair has further nodes.
+    ...(changesVotes && {
+      two_node: needsPingTarget && after.nodes > 2 ? 'yes' : undefined,
+      expected_votes: undefined,
+    }),
     ...(written !== (policy ?? defaultPolicy(after.nodes)) && { no_quorum_policy: policy }),
   };
   const [nodes] = find('clusternodes');
+  const created = {
+    ...(cman.two_node && { two_node: cman.two_node }),
+    ...(policy && { no_quorum_policy: policy }),
+  };
   const pings = find('heartbeat/ping');
   const addsPing = needsPingTarget && router !== undefined && pings.length === 0;
   return [
@@ -54,10 +62,15 @@ export function quorumEdits(
     // A third vote replaces the ping targets, which would only cause a warning.
     ...(changesVotes && !needsPingTarget ? pings.map((ping) => removal(text, ping)) : []),
     addsPing ? insertion(text, places, 'heartbeat', [], [`<ping address="${router}"/>`]) : undefined,
-    nodes && policy && find('cman').length === 0
-      ? insertionBefore(text, nodes, elementLines({ name: 'cman', attributes: { no_quorum_policy: policy } }))
+    nodes && Object.keys(created).length > 0 && find('cman').length === 0
+      ? insertionBefore(text, nodes, elementLines({ name: 'cman', attributes: created }))
       : undefined,
   ].filter((edit) => edit !== undefined);
+}
+
+/** Gives each of the nodes the default of one vote, or none. */
+export function voteEdits(text: string, nodes: readonly ElementPlace[], hasVote: boolean): readonly Edit[] {
+  return nodes.flatMap((node) => attributeEdits(text, [node], { votes: hasVote ? undefined : '0' }));
 }
 
 /** Sets the attributes on the first element, and removes those that are undefined. An emptied `<cman>` is removed. */

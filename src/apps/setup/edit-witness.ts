@@ -1,11 +1,12 @@
 /** Adds the witness and self-fencing to cluster.xml, or removes them. A text that needs no change keeps its version. */
 import { SELF_METHOD } from '#src/config/fencing/watchdog.ts';
 import { elementLines, type XmlText } from '#src/config/import/xml-text.ts';
+import { pairOf } from '#src/config/membership/pair.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { type Edit, type EditedText, editCluster, insertionAfter, removal } from '#src/config/xml/edit.ts';
 import type { ElementPlace } from '#src/config/xml/places.ts';
 import type { Problem } from './answers.ts';
-import { nameOf } from './edit-nodes.ts';
+import { nameOf, promotions, withoutVote } from './edit-nodes.ts';
 import { elementsAt, quorumEdits } from './edit-quorum.ts';
 
 const METHODS = 'clusternodes/clusternode/fence/method';
@@ -59,10 +60,14 @@ export function removeWitness(
   config: ClusterConfig,
   router: string | undefined,
 ): EditedText | Problem {
+  // The other nodes of a pair replace the witness's vote, so that self-fencing keeps its majority.
+  const promoted = pairOf(config.nodes).length > 0 ? withoutVote(config.nodes) : [];
+  const change = { hasWitness: false, ...(promoted.length > 0 && { voters: config.nodes.length }) };
   return edit(text, (body, find, places) =>
     find('witness').flatMap((witness) => [
       removal(body, witness),
-      ...quorumEdits(body, places, config, { hasWitness: false }, router),
+      ...promotions(body, places, promoted),
+      ...quorumEdits(body, places, config, change, router),
     ]),
   );
 }

@@ -8,6 +8,8 @@ type Policy = QuorumConfig['noQuorumPolicy'];
 /** The cluster after the command. */
 export interface ClusterShape {
   readonly nodes: number;
+  /** The number of nodes with a vote, if that is not all of them. */
+  readonly voters?: number;
   readonly hasWitness: boolean;
   readonly hasSelfFencing?: boolean;
   /** The policy to keep, unless self-fencing conflicts with it. */
@@ -22,9 +24,18 @@ export interface QuorumSettings {
   readonly policy: Policy | undefined;
 }
 
+/**
+ * Whether only the first two nodes get a vote. A third vote would make two nodes depend on each other whenever one is off,
+ * whereas either node of a pair can continue alone. Four nodes survive that too, but DRBD limits each guest to two of them.
+ */
+export function staysPair({ nodes, hasWitness, hasSelfFencing }: ClusterShape, usesDrbd: boolean): boolean {
+  if (!hasWitness) return nodes > 2 && usesDrbd && hasSelfFencing !== true;
+  return nodes === 3 || (nodes > 3 && usesDrbd);
+}
+
 export function deriveQuorum(shape: ClusterShape): QuorumSettings {
-  const { nodes, hasWitness, hasSelfFencing = false, policy = defaultPolicy(nodes) } = shape;
-  const usesTwoNodeRule = nodes === 2 && !hasWitness;
+  const { nodes, voters = nodes, hasWitness, hasSelfFencing = false, policy = defaultPolicy(nodes) } = shape;
+  const usesTwoNodeRule = voters === 2 && !hasWitness;
   const wanted = hasSelfFencing && policy === 'freeze' ? 'stop' : policy;
   return {
     canSelfFence: !usesTwoNodeRule,

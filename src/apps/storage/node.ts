@@ -26,6 +26,8 @@ export interface Cluster {
     ControlClient,
     'status' | 'explain' | 'service' | 'config' | 'guests' | 'drbd' | 'backups'
   >;
+  /** Applies a cluster.xml that requires a restart of each daemon. Absent if the command changes nothing. */
+  readonly applyWithRestarts?: (text: string, why: string) => Promise<void>;
   readonly clock: Clock;
   readonly random: Random;
   /** The operator, for the history of cluster.xml. */

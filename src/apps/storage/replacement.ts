@@ -4,8 +4,10 @@
  * The old copy is down before its peer expects the new node. Without a shared secret, the peer could otherwise
  * connect to the old node, and fence the new one for its loss.
  */
+import { moveVote } from '#src/apps/setup/edit-nodes.ts';
 import { listed } from '#src/conditions/format.ts';
 import { duration } from '#src/config/elapsed-time.ts';
+import { partnerOf } from '#src/config/membership/pair.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { pause } from '#src/host/ports.ts';
 import { type CopyHolders, resourcesOf } from '#src/preflight/drbd/stranded-copies.ts';
@@ -24,7 +26,7 @@ import { type Cluster, fail, filesAt, type Node } from './node.ts';
 import { type Step, waitFor } from './plan.ts';
 import { nodesEdit, nodesSteps, remainingNodesSteps } from './rebuild-nodes.ts';
 import { isOnLeaving, lacksDisk, type Replacement } from './replacement-survey.ts';
-import { checkEdit } from './services.ts';
+import { checkEdit, edited } from './services.ts';
 import { DRBD_DIRECTORY, hostOf, isConnected, isUpToDate, statusOf } from './tools/drbd.ts';
 import { tagVolume } from './tools/lvm.ts';
 import { sizeText } from './values.ts';
@@ -106,6 +108,7 @@ export async function planHandover<Job extends Move>(
         ...redirection(replacement, move, fresh),
       ]),
       ...cables.map((cable) => waitForCable(cluster, cable, old.name, fresh.name)),
+      ...(batches.length === 0 && leaving !== undefined ? voteTransfer(cluster, leaving, fresh) : []),
     ];
     batches.push({ steps, jobs: group });
   }
@@ -122,6 +125,23 @@ export async function planHandover<Job extends Move>(
     batches: [{ steps: leftovers, jobs: [] }, ...batches, { steps: remaining, jobs: [] }],
     warnings: files.size === 0 ? [] : await warningsOf(batches, cables, old.name, fresh),
   };
+}
+
+/** The vote follows the cable and the copies, so that their two nodes keep a majority when the switch fails. */
+function voteTransfer(cluster: Cluster, old: Node, fresh: Node): readonly Step[] {
+  if (fresh.votes > 0 || partnerOf(cluster.config.nodes, old.id) === undefined) return [];
+  return [
+    {
+      text: `Give the vote of ${old.name} to ${fresh.name}, which restarts each picketd while the guests keep running`,
+      async run(report) {
+        const { nodes } = await cluster.client.status();
+        if (nodes.some(({ standing }) => standing !== 'member'))
+          return report(`A node is offline, so ${fresh.name} gets the vote when ${old.name} is removed.`);
+        const text = await edited(cluster, (active) => moveVote(active, old.name, fresh.name));
+        await cluster.applyWithRestarts?.(text, `${fresh.name} replaces ${old.name}`);
+      },
+    },
+  ];
 }
 
 function evacuation({ client, who }: Cluster, { id }: ServiceConfig, old: Node, source: Node): Step {

@@ -7,7 +7,7 @@ export type Edit = (text: string) => EditedText | { readonly problem: string };
 
 const START_MS = 300_000;
 
-async function edited({ client }: Cluster, edit: Edit): Promise<string> {
+export async function edited({ client }: Cluster, edit: Edit): Promise<string> {
   const result = edit((await client.config.show()).text);
   return 'problem' in result ? fail(`cannot edit cluster.xml: ${result.problem}`) : result.text;
 }

@@ -30,19 +30,17 @@ export interface NodeCommandsDeps extends NodeContext {
   readonly coordinator: () => Coordinator | undefined;
   readonly hosts: () => Pick<HostWatch, 'ask' | 'answering'>;
   readonly fenceTimes: Pick<FenceTimes, 'of' | 'confirmed'>;
+  readonly waiver: () => Waiver;
 }
 
 /** Timeout for reading a node's power state, after which the fence device is treated as unreadable. */
 export const POWER_READ_TIMEOUT_MS: Millis = 10_000;
 
-interface Confirmation extends ConfirmDownCommand {
-  readonly waiver?: Waiver | undefined;
-}
-
 export interface ConfirmDown {
+  /** Without quorum, the confirmation of the last missing node gives the remaining nodes quorum. */
   confirmDown(command: ConfirmDownCommand): Promise<CommandResult>;
-  /** Like `confirmDown`, but also gives this node the quorum that it needs to record the confirmation. */
-  confirmWithWaiver(command: ConfirmDownCommand, waiver: Waiver): Promise<CommandResult>;
+  /** Called when a view has become active. */
+  viewFormed(): void;
   /**
    * Returns the nodes that an operator confirmed down during this startup, each with the reason to record. Only
    * confirmations that are still valid in the view formed from `acceptances` are included.
@@ -54,12 +52,14 @@ export interface ConfirmDown {
 
 export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
   const confirmed = new Map<NodeId, DownConfirmation>();
+  /** The confirmations since this node last had quorum. */
+  const withoutQuorum = new Map<NodeId, ConfirmDownCommand>();
 
   /**
    * Handles confirm-down before this node has joined a view. Nothing can be recorded yet, so the confirmation is kept
    * in memory. It allows a view to form, and is then recorded in that view.
    */
-  async function confirmAtStartUp(node: NodeConfig, command: Confirmation): Promise<CommandResult> {
+  async function confirmAtStartUp(node: NodeConfig, command: ConfirmDownCommand): Promise<CommandResult> {
     const { agreement } = deps.membership();
     const peers = deps.membership().peers();
     const heard = peers.flatMap(({ id, incarnation, state }) =>
@@ -72,6 +72,7 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
     });
     // DRBD may have been connected since this daemon started. With more nodes, the view may bring an older fence.
     if (deps.config().nodes.length === 2) deps.fenceTimes.confirmed(node.id);
+    withoutQuorum.set(node.id, command);
     deps.membership().confirmDown(node.id);
     const deadline = deps.clock.now() + deps.config().heartbeat.deadtime;
     while (deps.clock.now() < deadline) {
@@ -89,19 +90,16 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
    */
   async function confirmInView(
     node: NodeConfig,
-    { waiver, ...command }: Confirmation,
+    command: ConfirmDownCommand,
+    hasWaived = false,
   ): Promise<CommandResult> {
     const coordinator = deps.coordinator();
     if (coordinator === undefined) return deps.rpc().forward('confirm-down', command);
     const alive = aliveObjection(node);
     if (alive !== undefined) return alive;
-    if (waiver !== undefined && !coordinator.quorum().quorate) {
-      const since = deps.clock.now();
-      await waiver.apply(node.id);
-      return heardSince(node, since) ?? confirmInView(node, command);
-    }
+    if (!hasWaived && !coordinator.quorum().quorate) return confirmWithoutQuorum(node, command);
     const recorded = nodeRecord(committedLedger(deps.membership().agreement), node.id);
-    const renew = needsNewProof(node);
+    const renew = (hasWaived && coordinator.quorum().quorate) || needsNewProof(node);
     if (recorded.standing === 'fenced' && !mayBeConfirmed(recorded) && !renew) {
       keepOff(deps, node.id);
       return recordedAsDown(node, recorded.why);
@@ -116,6 +114,38 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
     }
     if (await committed) return recordedAsDown(node, why);
     return result('AGAIN', 'the view changed before the confirmation was stored; see picket status');
+  }
+
+  /** Collects the confirmations of all missing nodes, obtains quorum, and then records them. */
+  async function confirmWithoutQuorum(node: NodeConfig, command: ConfirmDownCommand): Promise<CommandResult> {
+    const waiver = deps.waiver();
+    const view = deps.membership().agreement.activeView;
+    const missing = waiver.missing();
+    const since = deps.clock.now();
+    withoutQuorum.set(node.id, command);
+    const next = missing.find(({ id }) => !withoutQuorum.has(id));
+    if (next !== undefined)
+      return result(
+        'AGAIN',
+        advise`confirmation accepted but not stored yet, because there is no quorum. If you have verified that ${waiver.premise()}, also run: ${confirmDown(next.name)}`,
+      );
+    const given = missing.map((one) => [one, withoutQuorum.get(one.id) ?? command] as const);
+    withoutQuorum.clear();
+    // An earlier confirmation may be hours old.
+    const objections = await Promise.all(
+      given.map(async ([one, earlier]) => (one.id === node.id ? undefined : objectionTo(one, earlier))),
+    );
+    const objection = objections.find((one) => one !== undefined);
+    if (objection !== undefined) return objection;
+    if (deps.membership().agreement.activeView !== view)
+      return result('AGAIN', 'the view changed before the confirmation was stored; see picket status');
+    const duty = waiver.mayWaive() ? `. ${waiver.duty()}` : '';
+    await waiver.apply();
+    const outcomes = await Promise.all(
+      given.map(async ([one, earlier]) => heardSince(one, since) ?? confirmInView(one, earlier, true)),
+    );
+    const failure = outcomes.find(({ code }) => code !== 'SUCCESS');
+    return failure ?? result('SUCCESS', `${outcomes.map(({ message }) => message).join('; ')}${duty}`);
   }
 
   function noQuorumObjection({ name }: NodeConfig, reason: string): CommandResult {
@@ -159,12 +189,13 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
    */
   async function poweredObjection(
     node: NodeConfig,
-    { althoughPowerIsOn, waiver }: Confirmation,
+    { althoughPowerIsOn }: ConfirmDownCommand,
   ): Promise<CommandResult | undefined> {
     const { activeView, ledger } = deps.membership().agreement;
     const record = nodeRecord(ledger, node.id);
     const isGone =
-      waiver !== undefined ||
+      deps.coordinator()?.quorum().quorate === false ||
+      (activeView === undefined && deps.waiver().isNeeded()) ||
       (deps.coordinator() !== undefined && (mayBeConfirmed(record) || needsNewProof(node)));
     // Only the hosts of lost nodes are pinged continuously.
     const isUnwatched = isGone && record.standing !== 'lost';
@@ -187,25 +218,38 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
     );
   }
 
-  async function confirm(command: Confirmation): Promise<CommandResult> {
-    const node = deps.config().nodes.find(({ name }) => name === command.node);
-    if (node === undefined) return result('NODE', `there is no node ${command.node} in cluster.xml`);
+  async function objectionTo(
+    node: NodeConfig,
+    command: ConfirmDownCommand,
+  ): Promise<CommandResult | undefined> {
     const since = deps.clock.now();
-    const against =
+    return (
       aliveObjection(node) ??
       (await poweredObjection(node, command)) ??
       aliveObjection(node) ??
-      heardSince(node, since);
+      heardSince(node, since)
+    );
+  }
+
+  async function confirm(command: ConfirmDownCommand): Promise<CommandResult> {
+    const node = deps.config().nodes.find(({ name }) => name === command.node);
+    if (node === undefined) return result('NODE', `there is no node ${command.node} in cluster.xml`);
+    const against = await objectionTo(node, command);
     if (against !== undefined) return against;
     if (deps.membership().agreement.activeView !== undefined) return confirmInView(node, command);
     return confirmAtStartUp(node, command);
   }
 
   return {
-    confirmDown: (command) => confirm({ ...command, waiver: undefined }),
-    confirmWithWaiver: (command, waiver) => confirm({ ...command, waiver }),
+    confirmDown: confirm,
+    viewFormed() {
+      if (deps.waiver().hasQuorum()) withoutQuorum.clear();
+    },
     confirmed: (acceptances) => validConfirmations(confirmed, acceptances, deps.self),
-    seen: (peer) => void confirmed.delete(peer),
+    seen(peer) {
+      confirmed.delete(peer);
+      withoutQuorum.delete(peer);
+    },
   };
 }
 

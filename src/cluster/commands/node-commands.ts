@@ -266,6 +266,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
       deps.membership().consider();
     },
     viewFormed() {
+      confirmations.viewFormed();
       outdatedProofs.clear();
       // A request that lacked quorum must not be executed unexpectedly when quorum returns.
       for (const id of [...requests.keys()]) if (!quorumWithout(id).quorate) requests.delete(id);

@@ -14,6 +14,7 @@ import {
 } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type ConfigRecord, configRecord } from '#src/cluster/ledger/config-record.ts';
+import { isReweighted } from '#src/config/membership/pair.ts';
 import { hasSpareWitness } from '#src/config/membership/quorum.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { MASK } from '#src/config/secrets/secret-parts.ts';
@@ -51,6 +52,8 @@ export interface LocalConfig {
   behind(): string | undefined;
   /** See Votes.unsettled. A rolling change stores its file on every node before the first restart. */
   unsettledVoters(): readonly NodeId[];
+  /** See Votes.otherVersions. */
+  reweighted(): readonly ClusterConfig[];
   query(): ConfigVersions;
   /** Checks a version and stores it; resolves with its problems, one line each. Never rejects. */
   prepare(text: string, digest: string): Promise<readonly string[]>;
@@ -177,6 +180,12 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
     return { configuration: undefined, problems: [cannotUnmaskYet(name, late)] };
   }
 
+  /** The versions whose votes another daemon may be counting. */
+  function versionsInUse(): readonly ClusterConfig[] {
+    const next = file.configuration?.config;
+    return [current.config, ...(next !== undefined && next.version > current.config.version ? [next] : [])];
+  }
+
   return {
     get config() {
       return config;
@@ -189,12 +198,8 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
     },
     follow,
     behind,
-    unsettledVoters() {
-      if (!hasSpareWitness(running)) return [];
-      const next = file.configuration?.config;
-      const pending = next !== undefined && next.version > current.config.version ? [next] : [];
-      return unsettledVoters(running, [current.config, ...pending]);
-    },
+    unsettledVoters: () => (hasSpareWitness(running) ? unsettledVoters(running, versionsInUse()) : []),
+    reweighted: () => versionsInUse().filter(({ nodes }) => isReweighted(nodes, running.nodes)),
     query: () => ({
       inUse: nameFor(current),
       file: file.configuration === undefined ? null : nameFor(file.configuration),

@@ -51,14 +51,11 @@ export function nodeChanges(
   };
 }
 
-/** The nodes that one of the other versions lacks, or all nodes if it weights the votes differently. See Votes.unsettled. */
+/** The nodes that one of the other versions lacks, or all nodes if its witness has several votes. See Votes.unsettled. */
 export function unsettledVoters(running: ClusterConfig, others: readonly ClusterConfig[]): readonly NodeId[] {
-  const affected = others.flatMap((other) => {
-    const isReweighted =
-      (other.quorum.witness?.votes ?? 0) > 1 ||
-      other.nodes.some((node) => running.nodes.some((own) => own.id === node.id && own.votes !== node.votes));
-    return isReweighted ? running.nodes : nodeChanges(running, other).removed;
-  });
+  const affected = others.flatMap((other) =>
+    (other.quorum.witness?.votes ?? 0) > 1 ? running.nodes : nodeChanges(running, other).removed,
+  );
   return affected.filter((node) => node.votes > 0).map(({ id }) => id);
 }
 

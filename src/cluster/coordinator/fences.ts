@@ -10,8 +10,9 @@ import { createRaceController, type RaceController } from '#src/cluster/fencing/
 import type { FenceControllerDeps } from '#src/cluster/fencing/run/deps.ts';
 import { createSelfFenceTimeouts } from '#src/cluster/fencing/self-fence-timeout.ts';
 import type { Submit } from '#src/cluster/ledger/directive-effects.ts';
-import { fenceId } from '#src/cluster/ledger/records.ts';
+import { awaitsFence, fenceId } from '#src/cluster/ledger/records.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
+import { partnerOf } from '#src/config/membership/pair.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -103,8 +104,10 @@ export function createViewFences(deps: ViewFencesDeps & Hooks): {
    * witness, because a change has not reached it.
    */
   function raceOfTwo(): RaceController | undefined {
-    const peer = config().nodes.find(({ id }) => id !== self)?.id;
-    if (config().nodes.length !== 2 || peer === undefined) return undefined;
+    const { nodes } = config();
+    const peer = partnerOf(nodes, self)?.id;
+    // A node without a vote has no quorum on its own, so its loss begins no race.
+    if (peer === undefined || (nodes.length > 2 && !awaitsFence(ledger, peer))) return undefined;
     if (isContested !== true && deps.membership.peer(peer)?.heartbeat?.race?.twoNode !== true)
       return undefined;
     return createRaceController({

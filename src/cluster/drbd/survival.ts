@@ -5,6 +5,7 @@
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
 import { isWitnessedPair, mayBeWaived, witnessRole } from '#src/cluster/ledger/witness-role.ts';
+import { partnerOf } from '#src/config/membership/pair.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Drbd, Files } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -55,7 +56,7 @@ const FORMAT = 1;
 export function createSurvivalKeeper(deps: SurvivalDeps): SurvivalKeeper {
   const { self, boot, clock, config, membership, known, files, survivalPath: path } = deps;
   const role = (): SurvivalFacts['role'] => witnessRole(membership().agreement.ledger);
-  const peerId = (): NodeId => config().nodes.find(({ id }) => id !== self.id)?.id ?? self.id;
+  const peerId = (): NodeId => partnerOf(config().nodes, self.id)?.id ?? self.id;
   const startedAt = clock.now();
   let record: Survival | undefined;
   let stored: Survival | undefined | 'unknown';
@@ -139,7 +140,7 @@ export function createSurvivalKeeper(deps: SurvivalDeps): SurvivalKeeper {
       return provenCopies(record, { role: role(), boot }, peer?.epoch);
     },
     async mayBeOutlived() {
-      const peer = config().nodes.find(({ id }) => id !== self.id);
+      const peer = partnerOf(config().nodes, self.id);
       if (peer === undefined || !mayBeWaived(role(), boot) || known().length === 0) return false;
       if (!hasOutlivedPeer(record, role())) return true;
       // A peer that this node has powered on was found off.

@@ -1,7 +1,7 @@
 /**
  * `picket drbd use-data --all`, and the wait that suggests it. The command continues without the missing peers in one
  * step: it fences them or records the operator's confirmation, and then chooses this node's copy of every waiting disk.
- * A confirmation also replaces the vote of a witness that is down.
+ * A confirmation also replaces the missing votes.
  */
 import type { CommandResult, DrbdUseAllDataCommand } from '#src/api/types/commands.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -43,7 +43,7 @@ export interface UseAllDataDeps extends Pick<NodeContext, 'clock' | 'config' | '
   readonly choice: () => UseData;
   readonly lastInSync: (resource: string) => Millis | undefined;
   readonly quorum: () => QuorumVerdict;
-  readonly operators: () => Pick<NodeCommands, 'fence' | 'confirmDown' | 'confirmWithWaiver'>;
+  readonly operators: () => Pick<NodeCommands, 'fence' | 'confirmDown'>;
   readonly waiver: () => Waiver;
   readonly power: () => Pick<PowerUp, 'reading' | 'isExpected'>;
 }
@@ -92,7 +92,17 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
   /** The silent peer, if only its DRBD connection prevents a waiver. */
   function unmanagedPeer(): NodeConfig | undefined {
     if (!deps.waiver().isNeeded() || !deps.waiver().mayWaive() || !isConnected()) return undefined;
-    return config().nodes.find((node) => whyAlive(node) === undefined);
+    const peer = copyHolder(possiblyComplete());
+    return peer !== undefined && whyAlive(peer) === undefined ? peer : undefined;
+  }
+
+  /** The node with the other copy. A third node may have none. */
+  function copyHolder(resources: readonly string[]): NodeConfig | undefined {
+    const holders = resources.flatMap((name) => copies.copiesOf(name).peers.filter(({ record }) => record));
+    const peers = config().nodes.filter(({ id }) => id !== self.id);
+    return peers.length === 1
+      ? peers[0]
+      : peers.find(({ name }) => holders.some(({ node }) => node === name));
   }
 
   function entriesOf(resource: string): readonly NonNullable<ReturnType<typeof serviceEntry>>[] {
@@ -137,15 +147,11 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     on: self.name,
   });
 
-  /** What the operator confirms for a waiver. S2 and S6 rely on it. */
-  const premise = (peer: string): string =>
-    `${peer} is disconnected from power, and stays so until ${self.name} has the witness's vote`;
-
   function confirmation(peers: readonly NodeConfig[]): Advice {
     const node = listed(peers.map(({ name }) => name));
     const step: Step = { ...command('--confirm-down'), condition: { kind: 'node-is-off', node } };
     if (deps.waiver().isNeeded() && deps.waiver().mayWaive())
-      return advise`if you have verified that ${premise(node)}, use the copies on ${self.name} (${LOST_WITH_WITNESS}): ${step}`;
+      return advise`if you have verified that ${deps.waiver().premise()}, use the copies on ${self.name} (${LOST_WITH_WITNESS}): ${step}`;
     return advise`if you have verified that ${node} ${peers.length === 1 ? 'is' : 'are'} powered off (being unreachable is not proof), use the copies on ${self.name}: ${step}`;
   }
 
@@ -192,14 +198,13 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
         clock.now() - startedAt,
       );
       const facts = { node: running.name, migrating, since: Math.round(clock.wall() - silentFor) };
-      return [condition('drbd.peer-unmanaged', { ...facts, choice: confirmation([running]) })];
+      return [condition('drbd.peer-unmanaged', { ...facts, choice: confirmation(deps.waiver().missing()) })];
     }
     const isWanted = (resource: string): boolean => entriesOf(resource).some((entry) => !needsEnable(entry));
     const lacksQuorum = needsWaiver();
     const resources = (lacksQuorum ? possiblyComplete() : undecided()).filter(isWanted);
     if (resources.every(deps.choice().isChosen) || !(lacksQuorum || mayContinue())) return [];
-    const members = membership().agreement.activeView?.members ?? [self];
-    const peers = config().nodes.filter(({ id }) => !members.some((member) => member.id === id));
+    const peers = deps.waiver().missing();
     if (peers.some((peer) => whyAlive(peer) !== undefined)) return [];
     // The choice of a copy that was written alone loses nothing, so there is no reason to wait for the peer.
     const isEarly = peers.some(isExpected) && !resources.every(copies.isAhead);
@@ -248,11 +253,11 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
         'FAIL',
         `DRBD is still connected to ${running}, so that host is running; see picket status`,
       );
-    const peer = config().nodes.find(({ id }) => id !== self.id);
+    const peer = copyHolder(uncompared());
     if (peer !== undefined && request.confirmDown !== true && uncompared().length > 0)
       return decideAgainstMember(request, peer);
-    const lacksQuorum = peer !== undefined && needsWaiver() && possiblyComplete().length > 0;
-    return lacksQuorum ? decideWithoutQuorum(request, peer) : decideForWaiting(request);
+    const lacksQuorum = needsWaiver() && possiblyComplete().length > 0;
+    return lacksQuorum ? decideWithoutQuorum(request) : decideForWaiting(request);
   }
 
   /** The resources that neither of two members can use. A member is powered off only if status offers that. */
@@ -291,27 +296,31 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     while (!isSettled() && clock.now() < deadline) await pause(clock, POLL_MS);
   }
 
-  async function decideWithoutQuorum(
-    request: DrbdUseAllDataCommand,
-    peer: NodeConfig,
-  ): Promise<CommandResult> {
-    const alive = whyAlive(peer);
+  async function decideWithoutQuorum(request: DrbdUseAllDataCommand): Promise<CommandResult> {
+    const peers = deps.waiver().missing();
+    const names = listed(peers.map(({ name }) => name));
+    const [alive] = peers.flatMap((peer) => whyAlive(peer) ?? []);
     if (alive !== undefined) return result('FAIL', alive);
     if (request.confirmDown !== true)
       return result(
         'QUORUM',
-        advise`${self.name} cannot fence ${peer.name} without quorum; ${confirmation([peer])}`,
+        advise`${self.name} cannot fence ${names} without quorum; ${confirmation(peers)}`,
       );
     const resources = possiblyComplete();
     const waives = deps.waiver().mayWaive();
     if (request.dryRun === true) {
       const facts = decidingFacts(resources.map(historyOf));
-      const caution = waives ? `. With this command, you confirm that ${premise(peer.name)}. ${RISK}` : '';
-      return result('SUCCESS', `${peer.name} will be recorded as off without a check. ${facts}${caution}`);
+      const caution = waives
+        ? `. With this command, you confirm that ${deps.waiver().premise()}. ${RISK}`
+        : '';
+      return result('SUCCESS', `${names} will be recorded as off without a check. ${facts}${caution}`);
     }
-    const confirmed = await deps
-      .operators()
-      .confirmWithWaiver({ node: peer.name, who: request.who }, deps.waiver());
+    const next = waives ? `. ${deps.waiver().duty()}. ${RISK}` : '';
+    let confirmed = result('AGAIN', '');
+    // Only the last confirmation can be stored.
+    for (const { name } of peers)
+      if (['AGAIN', 'SUCCESS'].includes(confirmed.code))
+        confirmed = await deps.operators().confirmDown({ node: name, who: request.who });
     if (confirmed.code !== 'SUCCESS') return confirmed;
     const stateOf = (resource: string) => deps.known().find(({ name }) => name === resource)?.replica;
     const isSettled = (resource: string): boolean =>
@@ -320,10 +329,8 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     const unusable = resources.filter((resource) => stateOf(resource)?.inconsistent !== false);
     const rest = unusable.length === 0 ? '' : `; ${self.name} has no complete copy of ${listed(unusable)}`;
     if (unusable.length === resources.length) return result('FAIL', `${confirmed.message}${rest}`);
-    const outcome = undecided().length === 0 ? confirmed : await decideForWaiting(request);
-    const next = waives
-      ? `. Now repair the witness, and keep ${peer.name} disconnected from power until ${self.name} has its vote. ${RISK}`
-      : '';
+    if (undecided().length === 0) return { ...confirmed, message: `${confirmed.message}${rest}` };
+    const outcome = await decideForWaiting(request);
     return { ...outcome, message: `${outcome.message}${rest}${next}` };
   }
 

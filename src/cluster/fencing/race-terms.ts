@@ -4,6 +4,7 @@
  * the longer of each time.
  */
 
+import { pairOf } from '#src/config/membership/pair.ts';
 import type { ClusterConfig, HeartbeatConfig } from '#src/config/model.ts';
 import { type Pace, stepOf } from '#src/fencing/race.ts';
 import type { Ledger } from '#src/membership/types.ts';
@@ -13,7 +14,7 @@ import { paceOf } from './race-weights.ts';
 
 /** See ledger/witness-role.ts for `isIndependent`. */
 export function raceTermsOf(config: ClusterConfig, isIndependent: boolean): RaceTerms | undefined {
-  if (config.nodes.length !== 2) return undefined;
+  if (config.nodes.length !== 2 && pairOf(config.nodes).length === 0) return undefined;
   const { keepalive, warntime, deadtime, fastDeath } = config.heartbeat;
   return {
     keepalive,

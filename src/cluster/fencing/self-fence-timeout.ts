@@ -86,7 +86,7 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
       const flaw = awaitsDrill(ledger, node) ? 'untested' : 'unarmed';
       fences.awaitingTimeout(
         node,
-        textFor(mayBeIndependent(ledger) ? 'independent' : flaw, name),
+        textFor(mayBeIndependent(ledger, node) ? 'independent' : flaw, name),
         null,
         false,
       );

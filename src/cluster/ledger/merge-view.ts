@@ -6,6 +6,7 @@
  */
 
 import { SILENT_LOSS } from '#src/conditions/legacy.ts';
+import { pairOf, partnerOf } from '#src/config/membership/pair.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { withDescendants } from '#src/config/resources/order.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
@@ -14,7 +15,7 @@ import type { Acceptance, MergeInput } from '#src/membership/agreement.ts';
 import { sameEpoch, sameIncarnation, uniteMembers } from '#src/membership/epoch.ts';
 import { changedKeys, nodeKey, nodeRecord, predecessorsOf } from '#src/membership/ledger.ts';
 import { findLost } from '#src/membership/lost.ts';
-import { judgeQuorum } from '#src/membership/quorum.ts';
+import { hasMajority, judgeQuorum } from '#src/membership/quorum.ts';
 import type { Incarnation, Ledger, Member, NodeId, NodeRecord } from '#src/membership/types.ts';
 import { returnsTo } from '#src/resources/flapping.ts';
 import { isMigrating } from '#src/resources/rules/migrating.ts';
@@ -132,7 +133,8 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
     if (nodeRecord(base, id).standing === 'left' && base.has(watchdogKey(id)))
       changes.set(watchdogKey(id), null);
   if (given.isUpgraded) changes.set(UPGRADED_KEY, upgradedNodes(base, input.members, given.isUpgraded));
-  const role = isWitnessedPair(config) ? withNextVote(input.epoch, input.acceptances) : undefined;
+  const voters = input.acceptances.filter(({ member }) => partnerOf(config.nodes, member.id) !== undefined);
+  const role = isWitnessedPair(config) ? withNextVote(input.epoch, voters) : undefined;
   if (role !== undefined) changes.set(WITNESS_ROLE_KEY, role);
   for (const [key, record] of fences(input, context, base)) changes.set(key, record);
   for (const service of context.config.services) {
@@ -173,7 +175,7 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
 function mayHaveForgotten({ acceptances }: MergeInput, config: ClusterConfig): boolean {
   const withLedger = acceptances.filter(({ view }) => view !== undefined).map(({ member }) => member.id);
   if (withLedger.length === acceptances.length) return false;
-  return !judgeQuorum({ ...votesOf(config), twoNode: false }, withLedger).quorate;
+  return !hasMajority(votesOf(config), withLedger);
 }
 
 /**
@@ -214,7 +216,7 @@ function mayHaveBeenReplaced(
  * override is a waiver, during which this host must stay without power. After a shutdown of the cluster, both are expected.
  */
 function keptDepartures(
-  { acceptances }: MergeInput,
+  { acceptances, members }: MergeInput,
   { config, formerHolders = [] }: MergeContext,
   base: Ledger,
 ): readonly NodeId[] {
@@ -224,7 +226,16 @@ function keptDepartures(
   return config.nodes.flatMap(({ id }) => {
     if (nodeRecord(base, id).standing !== 'left' || needsNewTimeout(config, id)) return [];
     const leftIn = base.get(nodeKey(id))?.stamp.epoch;
-    const witnessed = formerHolders.some(({ node, epoch }) => node === id && sameEpoch(epoch, leftIn));
+    // A node without a vote can have rejoined an independent node, which the witness does not record.
+    const mayHaveFollowed =
+      partnerOf(config.nodes, id) === undefined &&
+      pairOf(config.nodes).some(
+        (voter) =>
+          !members.some((member) => member.id === voter.id) &&
+          !dependsOnWitness(base, voter.id, formerHolders),
+      );
+    const witnessed =
+      !mayHaveFollowed && formerHolders.some(({ node, epoch }) => node === id && sameEpoch(epoch, leftIn));
     const staysAway =
       isWitnessedPair(config) &&
       dependsOnWitness(base, id, formerHolders) &&

@@ -30,5 +30,5 @@ export function isQuorateWithout(config: ClusterConfig, node: NodeId, members: r
 
 /** Whether an operator may have a node without a view fence its peer. Only one of two nodes has quorum on its own. */
 export function mayFenceWithoutView(config: ClusterConfig): boolean {
-  return config.nodes.length === 2 && votesOf(config).twoNode;
+  return config.quorum.twoNode;
 }

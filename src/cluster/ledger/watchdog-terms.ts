@@ -149,7 +149,7 @@ export function resetAfterGrant(terms: WatchdogTerms, deadtime: Millis): Millis 
  * watchdogs accept feeding but never fire, which only a drill can detect.
  */
 export function countedOn(ledger: Ledger, node: NodeId): WatchdogTerms | undefined {
-  if (mayBeIndependent(ledger)) return undefined;
+  if (mayBeIndependent(ledger, node)) return undefined;
   const terms = watchdogTerms(ledger, node);
   const { boot } = nodeRecord(ledger, node).incarnation ?? {};
   if (terms?.tested?.passed !== true) return undefined;

@@ -12,8 +12,14 @@
  *   no sign that this node is running (drbd/survival.ts).
  *
  * Independence ends with the boot, so a node that has been powered off needs its peer or the witness's vote again.
+ *
+ * A further node without a vote does not become independent, but an independent node's acknowledgment feeds its watchdog.
+ * `lastVote` is therefore not restored while such a node is unaccounted for, because it may have missed the withdrawal.
+ *
+ * In any other cluster, only a waiver makes nodes independent. No timeout proves anything while `survivors` is set.
  */
 
+import { pairOf, partnerOf } from '#src/config/membership/pair.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { sameJson } from '#src/host/json.ts';
 import { compareEpochs, sameEpoch } from '#src/membership/epoch.ts';
@@ -35,6 +41,10 @@ export interface WitnessRole {
   readonly waivable?: true;
   /** The node that must stay without power, because neither it nor the witness has a record of a waiver. */
   readonly unplugged?: NodeId;
+  /** The nodes that remained when an operator confirmed all others down. A majority of them has quorum. */
+  readonly survivors?: readonly NodeId[];
+  /** The two voters, if the cluster has further nodes. */
+  readonly pair?: readonly NodeId[];
   /** The boots in which the nodes are independent. */
   readonly independent?: readonly string[];
   /** The peer cannot have continued alone as long as the witness's last vote for it went to this view. */
@@ -54,6 +64,8 @@ export const ROLE_RECORD = kindOfFields<WitnessRole, Exclude<keyof WitnessRole, 
     optional: is.optionalFlag,
     agreed: is.optionalFlag,
     waivable: is.optionalFlag,
+    survivors: is.optional(is.list(is.number)),
+    pair: is.optional(is.list(is.number)),
     independent: is.optional(is.list(is.text)),
     lastVote: is.optional(is.epoch),
     nextVote: is.optional(is.epoch),
@@ -61,10 +73,11 @@ export const ROLE_RECORD = kindOfFields<WitnessRole, Exclude<keyof WitnessRole, 
   },
   details: { unplugged: is.optional(is.number) },
   defaults: {},
-  substitute: ({ independent, unplugged }) => ({
+  substitute: ({ independent, survivors, unplugged }) => ({
     optional: true,
     waivable: true,
     ...(independent && { independent }),
+    ...(survivors && { survivors }),
     ...(unplugged !== undefined && { unplugged }),
   }),
 });
@@ -83,7 +96,7 @@ export function isWaivable(ledger: Ledger): boolean {
 }
 
 export function isWitnessedPair({ nodes, quorum }: ClusterConfig): boolean {
-  return quorum.witness?.votes === 1 && nodes.length === 2 && nodes.every(({ votes }) => votes === 1);
+  return quorum.witness?.votes === 1 && pairOf(nodes).length > 0;
 }
 
 export function isIndependent(ledger: Ledger, boot: string | undefined): boolean {
@@ -93,25 +106,50 @@ export function isIndependent(ledger: Ledger, boot: string | undefined): boolean
 /** The votes as a node counts them in the given boot. */
 export function votesIn(config: ClusterConfig, ledger: Ledger, boot: string | undefined): Votes {
   const votes = votesOf(config);
-  return isWitnessedPair(config) && isIndependent(ledger, boot) ? { ...votes, twoNode: true } : votes;
+  const { survivors } = witnessRole(ledger);
+  if (!isIndependent(ledger, boot)) return votes;
+  if (survivors !== undefined) return { ...votes, sufficient: [survivors] };
+  return isWitnessedPair(config) ? { ...votes, twoNode: true } : votes;
+}
+
+/** Like `votesIn`, but a node without a vote shares the quorum of an independent node. */
+export function votesOn(
+  config: ClusterConfig,
+  ledger: Ledger,
+  node: NodeId,
+  bootOf: (node: NodeId) => string | undefined,
+): Votes {
+  const votes = votesIn(config, ledger, bootOf(node));
+  if (!isWitnessedPair(config) || partnerOf(config.nodes, node) !== undefined) return votes;
+  const independent = pairOf(config.nodes).filter(({ id }) => votesIn(config, ledger, bootOf(id)).twoNode);
+  return independent.length === 0 ? votes : { ...votes, sufficient: independent.map(({ id }) => [id]) };
 }
 
 /** The votes as the other members of the current view would count them after the loss of the node. */
 export function votesWithout(config: ClusterConfig, ledger: Ledger, lost: NodeId): Votes {
-  const survivor = config.nodes.find(({ id }) => id !== lost)?.id ?? lost;
+  const survivor = config.nodes.find(({ id, votes }) => id !== lost && votes > 0)?.id ?? lost;
   return votesIn(config, ledger, nodeRecord(ledger, survivor).incarnation?.boot);
 }
 
 /** Whether the ledger leaves open that a lost node is independent, so that a timeout proves nothing. */
-export function mayBeIndependent(ledger: Ledger): boolean {
+export function mayBeIndependent(ledger: Ledger, node: NodeId): boolean {
   const { optional, lastVote } = witnessRole(ledger);
-  return optional === true && lastVote === undefined;
+  return optional === true && lastVote === undefined && possibleSupporters(ledger, node).length > 0;
+}
+
+/** The absent nodes whose independence would keep the node's watchdog fed. */
+function possibleSupporters(ledger: Ledger, node: NodeId): readonly NodeId[] {
+  const { pair } = witnessRole(ledger);
+  if (pair === undefined || pair.includes(node)) return [node];
+  return pair.filter((id) => nodeRecord(ledger, id).standing !== 'member');
 }
 
 /** Whether the node must still fence itself, given the former holders that the witness has reported with its vote. */
 export function dependsOnWitness(ledger: Ledger, node: NodeId, former: readonly FormerHolder[]): boolean {
   const role = witnessRole(ledger);
-  return role.optional !== true || former.some((one) => one.node === node && isCommonVote(role, one.epoch));
+  const needsVote = (id: NodeId): boolean =>
+    former.some((one) => one.node === id && isCommonVote(role, one.epoch));
+  return role.optional !== true || possibleSupporters(ledger, node).every(needsVote);
 }
 
 /** Whether a peer whose last vote went to that view cannot have continued alone. */

@@ -44,7 +44,7 @@ import { createWatchdogTest } from './watchdog-test.ts';
 
 export interface QuorumControllerDeps
   extends Omit<NodeContext, 'self'>,
-    Pick<QuorumWatchDeps, 'watches'>,
+    Pick<QuorumWatchDeps, 'watches' | 'reweighted'>,
     Pick<RoleKeeperDeps, 'mayBeOutlived' | 'allowsWaiver'> {
   readonly self: Member;
   readonly keys: ClusterKeys;
@@ -69,6 +69,8 @@ export interface QuorumController
       | 'useKeys'
       | 'witnessKey'
       | 'lacksWitness'
+      | 'mayGetVote'
+      | 'votes'
       | 'waits'
       | 'warnings'
       | 'stop'
@@ -121,7 +123,7 @@ export function quorumDelegate(
     | 'quorate'
     | 'feedsBmc'
     | 'lacksWitness'
-    | 'isIndependent'
+    | 'votes'
     | 'mayFenceAtStartUp'
   >
 > {
@@ -132,7 +134,7 @@ export function quorumDelegate(
     votePromised: () => quorum().votePromised(),
     quorate: () => quorum().now().quorate,
     feedsBmc: () => quorum().bmcTimer.feedsBmc(),
-    isIndependent: () => quorum().isIndependent(),
+    votes: () => quorum().votes(),
     mayFenceAtStartUp: () => quorum().mayFenceAtStartUp(),
     lacksWitness: () => quorum().lacksWitness(),
   };
@@ -376,7 +378,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       if (view === undefined || !isCoordinator) return;
       // The witness's vote may have been granted or withdrawn while the view was being formed.
       recheck = clock.after(1, changed);
-      roleKeeper = startRoleKeeper({ ...deps, view, watch });
+      roleKeeper = startRoleKeeper({ ...deps, view, watch, isUpgraded });
     },
     handOver: (leaver) => roleKeeper?.handOver(leaver) === true,
     forbidsStart,
@@ -398,6 +400,8 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     isUpgraded,
     witnessKey: watch.witnessKey,
     lacksWitness: watch.lacksWitness,
+    mayGetVote: watch.mayGetVote,
+    votes: watch.votes,
     now: watch.now,
     mayFenceAtStartUp: watch.mayFenceAtStartUp,
     formerHolders: watch.formerHolders,

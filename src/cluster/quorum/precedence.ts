@@ -7,6 +7,7 @@
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { CutOff } from '#src/cluster/fencing/cut-off.ts';
 import { weightOf } from '#src/cluster/fencing/race-weights.ts';
+import { partnerOf } from '#src/config/membership/pair.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { turnOf } from '#src/fencing/race.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
@@ -24,8 +25,8 @@ export async function yieldToPeer(deps: PrecedenceDeps): Promise<void> {
   const { self, clock } = deps;
   const config = deps.config();
   const { view, ledger } = deps.membership().agreement;
-  const peer = view?.members.find(({ id }) => id !== self)?.id;
-  if (config.nodes.length !== 2 || peer === undefined || !isCompeting(deps, peer)) return;
+  const peer = view?.members.find(({ id }) => id === partnerOf(config.nodes, self)?.id)?.id;
+  if (peer === undefined || !isCompeting(deps, peer)) return;
   const contender = (id: NodeId): { id: NodeId; weight: number } => ({
     id,
     weight: weightOf(config, ledger, id),

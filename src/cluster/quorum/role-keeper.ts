@@ -11,12 +11,14 @@ import {
   witnessRole,
 } from '#src/cluster/ledger/witness-role.ts';
 import { isStorageMethod } from '#src/config/fencing/storage-agents.ts';
+import { pairOf, partnerOf } from '#src/config/membership/pair.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import { hasAbility, type PeerView } from '#src/membership/peer-view.ts';
+import { hasMajority, judgeQuorum } from '#src/membership/quorum.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
 import { isRenewal, neutralRole, roleAlone, roleTogether, type TogetherFacts } from './role-rules.ts';
 import type { QuorumWatch } from './watch.ts';
@@ -27,7 +29,9 @@ export interface RoleKeeperDeps extends Pick<NodeContext, 'config' | 'clock' | '
   readonly mayBeOutlived?: () => Promise<boolean | undefined>;
   /** See DiskManager. */
   readonly allowsWaiver?: () => boolean | undefined;
-  readonly watch: Pick<QuorumWatch, 'lacksWitness' | 'hasOwnVote' | 'formerHolders'>;
+  readonly watch: Pick<QuorumWatch, 'lacksWitness' | 'hasOwnVote' | 'formerHolders' | 'votes'>;
+  /** See ledger/upgrade.ts. */
+  readonly isUpgraded: () => boolean;
 }
 
 export interface RoleKeeper {
@@ -42,9 +46,17 @@ export interface RoleKeeper {
 export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
   const { view, config, clock, watch } = deps;
   const { agreement } = deps.membership();
-  const peer = config().nodes.find(({ id }) => id !== view.epoch.proposer);
-  const boots = view.members.map(({ incarnation }) => incarnation.boot);
-  const isOptional = config().quorum.witness?.optional === true;
+  const self = view.epoch.proposer;
+  const peer = isWitnessedPair(config()) ? partnerOf(config().nodes, self) : undefined;
+  const present = view.members.map(({ id }) => id);
+  const voters = view.members.filter(({ id }) => id === self || id === peer?.id);
+  const boots = voters.map(({ incarnation }) => incarnation.boot);
+  const pairIds = pairOf(config().nodes).map(({ id }) => id);
+  const pair = config().nodes.length > 2 && { pair: pairIds };
+  // The previous release lets only a cluster of two nodes become independent.
+  const isOptional = config().quorum.witness?.optional === true && (!pair || deps.isUpgraded());
+  /** Whether an absent node without a vote may have stored that the peer is independent. */
+  let mayHaveGranted = witnessRole(agreement.ledger).lastVote === undefined;
   /** Since when both nodes have stored the neutral record, in monotonic ms. */
   let neutralSince: Millis | undefined;
   let votedAt = clock.now();
@@ -52,6 +64,24 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
 
   const store = async (role: WitnessRole | null): Promise<boolean> =>
     !loop.stopped.aborted && agreement.replicate(new Map([[WITNESS_ROLE_KEY, role]]));
+
+  const withPair = (role: WitnessRole): WitnessRole => (role.optional ? { ...role, ...pair } : role);
+
+  /** The longest time since this node was in contact with another member. */
+  function lastContact(): Millis {
+    const others = present.filter((id) => id !== self).map((id) => deps.membership().peer(id));
+    return Math.max(0, ...others.flatMap((one) => [one?.silentFor ?? Infinity, one?.unheardFor ?? Infinity]));
+  }
+
+  /** Whether a node other than the peer is absent, and may be running services. */
+  function isThirdMissing(): boolean {
+    return config().nodes.some(({ id }) => id !== peer?.id && isUnaccounted(id));
+  }
+
+  function isUnaccounted(id: NodeId): boolean {
+    const { standing } = nodeRecord(agreement.ledger, id);
+    return !present.includes(id) && ['member', 'held', 'lost'].includes(standing);
+  }
 
   /** During a change of cluster.xml, the peer may still run without a witness. */
   function hasNoWitness({ heartbeat }: PeerView): boolean {
@@ -63,37 +93,39 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
     if (!watch.hasOwnVote())
       return clock.now() - votedAt > config().heartbeat.deadtime ? 'unusable' : 'unknown';
     votedAt = clock.now();
-    return hasNoWitness(seen) ? 'unknown' : 'voted';
+    return hasNoWitness(seen) || (isOptional && mayHaveGranted && isThirdMissing()) ? 'unknown' : 'voted';
   }
 
   async function together({ id }: NodeConfig): Promise<void> {
     const seen = deps.membership().peer(id);
-    const lastContact = Math.max(seen?.silentFor ?? Infinity, seen?.unheardFor ?? Infinity);
     // If the peer fails together with the witness, the record must stay as it is until the witness returns.
-    if (seen === undefined || lastContact > (MISSED_KEEPALIVES + 1) * config().heartbeat.keepalive) return;
+    if (seen === undefined || lastContact() > (MISSED_KEEPALIVES + 1) * config().heartbeat.keepalive) return;
     if (view.members.some((member) => nodeRecord(agreement.ledger, member.id).standing === 'left')) return;
     const current = witnessRole(agreement.ledger);
     const isAccepted = isOptional && hasAbility(seen, 'optional-witness');
-    const wanted = roleTogether({
-      epoch: view.epoch,
-      boots,
-      isOptional: isAccepted,
-      isWaivable:
-        hasAbility(seen, 'allows-waiver') && (deps.allowsWaiver?.() ?? isWaivable(agreement.ledger)),
-      witness: witnessState(seen),
-      remaining,
-    });
+    const wanted = withPair(
+      roleTogether({
+        epoch: view.epoch,
+        boots,
+        isOptional: isAccepted,
+        isWaivable:
+          hasAbility(seen, 'allows-waiver') && (deps.allowsWaiver?.() ?? isWaivable(agreement.ledger)),
+        witness: witnessState(seen),
+        remaining,
+      }),
+    );
+    if (wanted.independent !== undefined) mayHaveGranted = true;
     if (sameJson(wanted, current)) return;
     if (isRenewal(current, wanted, view.epoch) && !hasNoWitness(seen)) {
       // The current record stays valid until the vote has moved.
       if (wanted.lastVote === undefined) return;
     } else if (wanted.optional || current.optional) {
       if (neutralSince === undefined) {
-        if (!(await store(neutralRole(current, wanted)))) return;
+        if (!(await store(withPair(neutralRole(current, wanted))))) return;
         neutralSince = clock.now();
       }
       // An independent node has fed its watchdog unconditionally until now, and a timeout counts from the last heartbeat.
-      if (wanted.independent === undefined && lastContact >= clock.now() - neutralSince) return;
+      if (wanted.independent === undefined && lastContact() >= clock.now() - neutralSince) return;
     }
     neutralSince = undefined;
     if ((await store(wanted)) && wanted.independent?.length === boots.length)
@@ -111,13 +143,17 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
     const current = witnessRole(agreement.ledger);
     const { standing, incarnation } = nodeRecord(agreement.ledger, node.id);
     const survivesFence = node.fence.some((method) => isStorageMethod(node, method));
-    const wanted = roleAlone(current, {
-      boot: boots[0] ?? '',
-      isOptional,
-      mayBeOutlived,
-      peerVote: watch.formerHolders(view.epoch).find((former) => former.node === node.id)?.epoch,
-      peer: { standing, boot: incarnation?.boot, survivesFence },
-    });
+    const wanted = withPair(
+      roleAlone(current, {
+        boot: boots[0] ?? '',
+        isOptional,
+        mayBeOutlived,
+        mayBeFollowed:
+          isThirdMissing() || lastContact() > (MISSED_KEEPALIVES + 1) * config().heartbeat.keepalive,
+        peerVote: watch.formerHolders(view.epoch).find((former) => former.node === node.id)?.epoch,
+        peer: { standing, boot: incarnation?.boot, survivesFence },
+      }),
+    );
     if (!sameJson(wanted, current)) await store(wanted);
   }
 
@@ -128,22 +164,49 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
     if (await store(neutralRole(witnessRole(agreement.ledger), {}))) await store(null);
   }
 
+  /** Extends a waiver to the nodes that have returned, and ends it once the members have a majority again. */
+  async function followWaiver(current: WitnessRole): Promise<void> {
+    const { independent, ...withdrawn } = current;
+    const isOver =
+      hasMajority(watch.votes(), present, watch.hasOwnVote()) &&
+      !config().nodes.some(({ id }) => isUnaccounted(id));
+    if (!isOver) {
+      neutralSince = undefined;
+      const all = view.members.map(({ incarnation }) => incarnation.boot);
+      const isCounted =
+        judgeQuorum(watch.votes(), present).quorate &&
+        isIndependent(agreement.ledger, view.epoch.incarnation.boot);
+      if (isCounted && !all.every((boot) => independent?.includes(boot)))
+        await store({ ...current, independent: all });
+    } else if (neutralSince === undefined) {
+      if (await store(withdrawn)) neutralSince = clock.now();
+    } else if (lastContact() < clock.now() - neutralSince) {
+      neutralSince = undefined;
+      await store(isWitnessedPair(config()) ? withPair(neutralRole(current, current)) : null);
+    }
+  }
+
   const loop: Loop = createLoop(clock, async () => {
-    if (peer !== undefined) await (view.members.length > 1 ? together(peer) : alone(peer));
+    const current = witnessRole(agreement.ledger);
+    // A node that loses its vote may still be independent, so the record describes the old pair until the change is active.
+    const isChanging = watch.votes().otherVersions !== undefined && !sameJson(current.pair, pairIds);
+    if (current.survivors !== undefined) await followWaiver(current);
+    else if (peer !== undefined && !isChanging) await (voters.length > 1 ? together(peer) : alone(peer));
     return config().heartbeat.keepalive / (neutralSince === undefined ? 1 : 4);
   });
-  if (isWitnessedPair(config())) loop.start();
+  if (isWitnessedPair(config()) || witnessRole(agreement.ledger).survivors !== undefined) loop.start();
   else void remove();
   return {
     handOver(leaver) {
       const isPossible =
+        watch.votes().otherVersions === undefined &&
         isOptional &&
-        isWitnessedPair(config()) &&
         peer !== undefined &&
-        view.members.length > 1 &&
+        voters.length > 1 &&
+        voters.some(({ id }) => id === leaver) &&
         hasAbility(deps.membership().peer(peer.id), 'hands-over');
-      const other = view.members.find(({ id }) => id !== leaver);
-      remaining = isPossible && leaver !== undefined ? other?.incarnation.boot : undefined;
+      const other = voters.find(({ id }) => id !== leaver);
+      remaining = isPossible ? other?.incarnation.boot : undefined;
       // The latest record differs from the committed one while the independence is being withdrawn.
       const ledgers = [agreement.ledger, committedLedger(agreement)];
       return remaining === undefined || ledgers.every((ledger) => isIndependent(ledger, remaining));

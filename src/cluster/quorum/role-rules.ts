@@ -23,6 +23,8 @@ export interface AloneFacts {
   readonly peerVote: Epoch | undefined;
   /** Whether the peer may have continued without a vote. Undefined while that is being determined. */
   readonly mayBeOutlived: boolean | undefined;
+  /** Whether a node without a vote is unaccounted for, and may still rely on the peer's independence. */
+  readonly mayBeFollowed?: boolean;
   readonly peer: {
     readonly standing: NodeStanding;
     readonly boot: string | undefined;
@@ -68,7 +70,7 @@ export function roleTogether({
 /** For a view of one node that has the witness's vote. */
 export function roleAlone(
   current: WitnessRole,
-  { boot, isOptional, peerVote, mayBeOutlived, peer }: AloneFacts,
+  { boot, isOptional, peerVote, mayBeOutlived, mayBeFollowed, peer }: AloneFacts,
 ): WitnessRole {
   const { optional, agreed, waivable, confirmedIn = [] } = current;
   const isDown = peer.standing === 'fenced' || peer.standing === 'left';
@@ -92,5 +94,5 @@ export function roleAlone(
     peer.standing === 'left'
       ? !kept.includes(peer.boot ?? '')
       : peer.standing === 'fenced' && !peer.survivesFence;
-  return needsWitness ? { ...role, lastVote: peerVote, confirmedIn: [boot] } : role;
+  return needsWitness && !mayBeFollowed ? { ...role, lastVote: peerVote, confirmedIn: [boot] } : role;
 }

@@ -8,15 +8,16 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { HostWatch } from '#src/cluster/fencing/host-watch.ts';
 import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
 import { mayFollowBlackout } from '#src/cluster/ledger/power-intent.ts';
-import { votesIn, witnessRole } from '#src/cluster/ledger/witness-role.ts';
+import { votesOn, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { hasSpareWitness } from '#src/config/membership/quorum.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import type { Clock, Datagrams, Millis, Random } from '#src/host/ports.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
-import { judgeQuorum, type QuorumVerdict, type Votes } from '#src/membership/quorum.ts';
+import { hasMajority, judgeQuorum, type QuorumVerdict, type Votes } from '#src/membership/quorum.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 import { createWitnessClient, type Wish, type WitnessClient } from '#src/membership/witness-client.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
@@ -28,6 +29,8 @@ export interface QuorumWatchDeps
   readonly keys: ClusterKeys;
   /** See Votes.unsettled. */
   readonly unsettledVoters: () => readonly NodeId[];
+  /** See Votes.otherVersions. */
+  readonly reweighted: () => readonly ClusterConfig[];
   readonly ports: { readonly clock: Clock; readonly datagrams: Datagrams; readonly random: Random };
   /** Called when the verdict on the active view may have changed. */
   readonly changed: () => void;
@@ -56,6 +59,8 @@ export interface QuorumWatch {
   now(): QuorumVerdict;
   /** Requests the witness's vote if it is useful. If it is decisive, waits for it for up to two keepalives. */
   proposing(epoch: Epoch, members: readonly Member[]): Promise<void>;
+  /** Whether the witness responds, and its vote would give these members quorum. */
+  mayGetVote(members: readonly NodeId[]): boolean;
   /** Whether the witness has promised its vote to the view that this node is about to propose. */
   promised(): boolean;
   /** Whether this node itself has the witness's vote, for its active view or while it takes over a watchdog. */
@@ -116,8 +121,16 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
   }
 
   function votes(): Votes {
-    const counted = votesIn(deps.config(), deps.membership().agreement.ledger, self.incarnation.boot);
-    return { ...counted, unsettled: deps.unsettledVoters() };
+    const bootOf = (id: NodeId): string | undefined =>
+      (id === self.id ? self : deps.membership().peer(id))?.incarnation?.boot;
+    const counted = (config: ClusterConfig): Votes =>
+      votesOn(config, deps.membership().agreement.ledger, self.id, bootOf);
+    const otherVersions = deps.reweighted().map(counted);
+    return {
+      ...counted(deps.config()),
+      unsettled: deps.unsettledVoters(),
+      ...(otherVersions.length > 0 && { otherVersions }),
+    };
   }
 
   /** Verdict on a view of these members, with or without the witness's vote. */
@@ -127,7 +140,10 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
 
   function judge(epoch: Epoch, members: readonly NodeId[]): QuorumVerdict {
     if (client === undefined) return count(members, false);
-    const trusts = epoch.proposer !== self.id && !client.state.reachable && wasQuorate(members);
+    const { reachable, holderEpoch, why } = client.state;
+    // A member requests the vote only after the view has become active.
+    const isPending = why === '' && compareEpochs(epoch, holderEpoch) > 0;
+    const trusts = epoch.proposer !== self.id && (!reachable || isPending) && wasQuorate(members);
     return count(members, client.granted(epoch) || trusts);
   }
 
@@ -155,7 +171,22 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
 
   /** Drops a request for a vote that would not produce quorum, which leaves the vote to the other nodes. */
   function useful(request: Wish): Wish | undefined {
-    return count(request.members, true).quorate ? request : undefined;
+    return isUseful(request.members) ? request : undefined;
+  }
+
+  /**
+   * While these members were away, a node without a vote may have replaced one of them. The new pair would neither fence
+   * nor admit a removed node, so the vote must not give it quorum. That change requires a vote for a view without it.
+   */
+  function isUseful(members: readonly NodeId[]): boolean {
+    if (!count(members, true).quorate) return false;
+    if (deps.config().nodes.every((node) => node.votes > 0) || count(members, false).quorate) return true;
+    const { reachable = false, holders = [] } = client?.state ?? {};
+    return reachable && (holders.length === 0 || holders.some((id) => members.includes(id)));
+  }
+
+  function lacksWitness(): boolean {
+    return client !== undefined && (!client.state.reachable || client.state.diskFault !== undefined);
   }
 
   /** Whether the vote has gone to a later view, or to other members under the same epoch, after a failed proposal. */
@@ -234,7 +265,13 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
   }
 
   function waiverWarnings(): readonly Condition[] {
-    const { unplugged } = witnessRole(deps.membership().agreement.ledger);
+    const { ledger } = deps.membership().agreement;
+    const { unplugged, survivors } = witnessRole(ledger);
+    if (survivors !== undefined) {
+      const off = deps.config().nodes.filter(({ id }) => nodeRecord(ledger, id).standing === 'fenced');
+      const facts = { nodes: off.map(({ name }) => name), survivors: survivors.map(deps.nodeName) };
+      return off.length === 0 ? [] : [condition('quorum.waived', facts)];
+    }
     if (unplugged === undefined || unplugged === self.id) return [];
     return [
       condition('witness.waived', { node: deps.nodeName(unplugged), survivor: deps.nodeName(self.id) }),
@@ -295,7 +332,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     isWitnessed: () => client?.state.acknowledges === true,
     lastGrantTo: (node) => client?.lastGrantTo(node),
     witnessSilence({ epoch, members }, node) {
-      const isMajority = judgeQuorum({ ...votes(), twoNode: false }, idsOf(members)).quorate;
+      const isMajority = hasMajority(votes(), idsOf(members));
       return client === undefined || isMajority ? Infinity : client.silence(epoch, node);
     },
     hasOwnVote() {
@@ -306,8 +343,8 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     formerHolders: (epoch) => client?.formerHolders(epoch) ?? [],
     witnessKey: () => client?.key(),
     useKeys: (keys) => client?.useKeys(keys),
-    lacksWitness: () =>
-      client !== undefined && (!client.state.reachable || client.state.diskFault !== undefined),
+    lacksWitness,
+    mayGetVote: (members) => client !== undefined && !lacksWitness() && isUseful(members),
     status() {
       if (client === undefined || witness === undefined) return undefined;
       const { reachable, silentFor, grant, holders, why, diskFault } = client.state;

@@ -2,7 +2,6 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
-import { createWaiver, type WaiverDeps } from '#src/cluster/commands/waiver.ts';
 import {
   createDrbdController,
   type DrbdController,
@@ -25,8 +24,7 @@ const POWER_READ_TIMEOUT_MS: Millis = 5_000;
 
 export interface DrbdWiring
   extends NodeContext,
-    Pick<WaiverDeps, 'disks'>,
-    Pick<DrbdControllerDeps, 'operators' | 'forward' | 'fenceTimes' | 'local'> {
+    Pick<DrbdControllerDeps, 'operators' | 'waiver' | 'forward' | 'fenceTimes' | 'local'> {
   readonly node: NodeDeps;
   readonly prerequisites: Pick<ServicePrerequisites, 'known' | 'unready'>;
   readonly quorum: () => QuorumController;
@@ -51,7 +49,6 @@ export function wireDrbd(parts: DrbdWiring): DrbdController {
     inSyncPath: node.inSyncPath,
     survivalPath: node.survivalPath,
     formerHolders: (epoch) => parts.quorum().formerHolders(epoch),
-    waiver: () => createWaiver({ ...parts, quorum: parts.quorum() }),
     quorum: () => parts.quorum().now(),
     hasTimedOut: (id) => parts.quorum().hasTimedOut(id),
     overdueAt: () => parts.quorum().watchdog?.overdueAt(),

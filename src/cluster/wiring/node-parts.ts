@@ -6,6 +6,7 @@ import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { createDirectiveCommands } from '#src/cluster/commands/directive-commands.ts';
 import { createNodeCommands } from '#src/cluster/commands/node-commands.ts';
 import { createPlannedMoves } from '#src/cluster/commands/planned-moves.ts';
+import { createWaiver } from '#src/cluster/commands/waiver.ts';
 import { createConfigManager } from '#src/cluster/config/manager.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { createDiskManager } from '#src/cluster/disks/manager.ts';
@@ -241,6 +242,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     self,
     keys: node.keys,
     unsettledVoters: configManager.localConfig.unsettledVoters,
+    reweighted: configManager.localConfig.reweighted,
     local,
     runDirectory,
     watchdogTestPath: node.watchdogTestPath,
@@ -272,7 +274,8 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     witness: quorum.witness,
     witnessKey: quorum.witnessKey,
   });
-  const operators = createNodeCommands({ ...shared, fenceTimes });
+  const waiver = createWaiver({ ...shared, disks, quorum });
+  const operators = createNodeCommands({ ...shared, fenceTimes, waiver: () => waiver });
   const directives = createDirectiveCommands({
     ...shared,
     self,
@@ -283,7 +286,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   });
   const drbd = wireDrbd({
     ...shared,
-    disks,
+    waiver: () => waiver,
     local,
     prerequisites: local.prerequisites,
     forward,
@@ -396,6 +399,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     operations,
     rolling,
     operators,
+    waiver,
     reboots,
     moves,
     directives,

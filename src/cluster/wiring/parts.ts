@@ -1,6 +1,7 @@
 /** The long-lived parts of a node. node-parts.ts constructs them, and node.ts drives them. */
 
 import type { PlannedMoves } from '#src/cluster/commands/planned-moves.ts';
+import type { Waiver } from '#src/cluster/commands/waiver.ts';
 import type { Preview } from '#src/cluster/operations/rolling/preview.ts';
 import type { ShutdownCommands } from '#src/cluster/operations/shutdown/commands.ts';
 import type { ShutdownExecutor } from '#src/cluster/operations/shutdown/executor.ts';
@@ -54,6 +55,7 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly operations: OperationTracker;
   readonly rolling: RollingChanges;
   readonly operators: NodeCommands;
+  readonly waiver: Waiver;
   readonly directives: DirectiveCommands;
   readonly reboots: PlannedReboots;
   readonly moves: PlannedMoves;

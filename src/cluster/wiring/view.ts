@@ -98,6 +98,7 @@ export function observe(
   const { nodes, services } = parts.config();
   const { lockspaces, conditions: lockspaceWaits = [] } = parts.lockspaces.shown();
   const { since: doubtSince } = membership.stallCheck;
+  const undecided = parts.drbd.undecided();
   return {
     leavers: parts.departure.waits(),
     waits: [
@@ -109,7 +110,8 @@ export function observe(
       ...quorum.waits(),
       ...parts.configManager.waits(),
       ...parts.drbd.waits(),
-      ...parts.drbd.undecided(),
+      // The choice of DRBD's copies includes the confirmation.
+      ...(undecided.length > 0 ? undecided : parts.waiver.waits()),
       ...lockspaceWaits,
       ...(coordinator?.services.leaveWaits() ?? []),
     ],

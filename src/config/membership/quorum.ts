@@ -7,6 +7,7 @@ import type { ClusterConfig, NodeConfig, QuorumConfig, WitnessConfig } from '../
 import { type Attributes, readAttributes } from '../reading/attributes.ts';
 import { readChildren } from '../reading/children.ts';
 import type { Problems } from '../reading/problems.ts';
+import { pairOf } from './pair.ts';
 
 export interface QuorumSurroundings {
   readonly nodes: readonly NodeConfig[];
@@ -91,14 +92,14 @@ export function defaultPolicy(nodes: number): QuorumConfig['noQuorumPolicy'] {
   return nodes > 2 ? 'stop' : 'freeze';
 }
 
-/** two_node requires exactly two nodes with one vote each, so that neither can outvote its peer. */
+/** two_node requires exactly two nodes with one vote each, so that neither can outvote its peer. Other nodes have no vote. */
 function readTwoNode(
   attributes: Attributes,
   nodes: readonly NodeConfig[],
   { witness, disk }: { readonly witness: WitnessConfig | undefined; readonly disk: boolean },
   problems: Problems,
 ): boolean {
-  const possible = nodes.length === 2 && nodes.every((node) => node.votes === 1);
+  const possible = nodes.length === 2 && pairOf(nodes).length > 0;
   const configured = attributes.flag('two_node', undefined);
   // With a quorum disk, two_node had to be 0, and either node could continue with the disk's vote.
   const wanted = disk && configured === false ? undefined : configured;
@@ -114,15 +115,16 @@ function readTwoNode(
     attributes.error('two_node', message, 'remove two_node and expected_votes, or remove <witness>');
     return false;
   }
+  if (wanted === true && pairOf(nodes).length > 0) return true;
   if (wanted === true && nodes.length !== 2) {
     attributes.error(
       'two_node',
       `two_node requires exactly two nodes, not ${nodes.length}`,
-      'remove two_node',
+      nodes.length > 2 ? 'remove two_node, or set votes="0" on the other nodes' : 'remove two_node',
     );
     return false;
   }
-  if (wanted === true && !possible) {
+  if (wanted === true) {
     attributes.error('two_node', 'two_node requires one vote per node', 'remove votes from the nodes');
     return false;
   }

@@ -7,6 +7,7 @@ import type { NodeConfig, WitnessConfig } from '../model.ts';
 import { readAttributes } from '../reading/attributes.ts';
 import { expectNoChildren } from '../reading/children.ts';
 import type { Problems } from '../reading/problems.ts';
+import { pairOf } from './pair.ts';
 
 /** The witness can use the same default port as the nodes, because it runs on another host. */
 export const WITNESS_PORT = DEFAULT_PORT;
@@ -21,7 +22,7 @@ export function readWitness(
   const text = attributes.required('address');
   const port = attributes.integer('port', WITNESS_PORT);
   const votes = attributes.integer('votes', 1);
-  const optional = attributes.flag('optional', nodes.length === 2);
+  const optional = attributes.flag('optional', nodes.length === 2 || pairOf(nodes).length > 0);
   attributes.finish();
   expectNoChildren(element, problems);
   const all = nodes.reduce((sum, node) => sum + node.votes, 0);

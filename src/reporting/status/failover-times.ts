@@ -12,6 +12,7 @@ import { countedOn, resetWithin } from '#src/cluster/ledger/watchdog-terms.ts';
 import { isIndependent, votesWithout } from '#src/cluster/ledger/witness-role.ts';
 import { powerLossOf } from '#src/config/fencing/power-loss.ts';
 import { leavesRunning } from '#src/config/fencing/storage-agents.ts';
+import { partnerOf } from '#src/config/membership/pair.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { canReadTimer, deviceMethods } from '#src/fencing/agents/device-list.ts';
 import { evidenceTimeout, unfedLimit } from '#src/fencing/bmc-watchdog.ts';
@@ -140,8 +141,8 @@ function byDevice(input: FailoverInput, node: NodeConfig, kind: FailureKind): Ph
   // A node that waits for a delay reads the power state in the meantime.
   if (isOff) return { detect, wait: 0, fence };
   const grace = fencing.postFailDelay;
-  const peer = config.nodes.find(({ id }) => id !== node.id);
-  if (!votesWithout(config, input.ledger, node.id).twoNode || config.nodes.length !== 2 || peer === undefined)
+  const peer = partnerOf(config.nodes, node.id);
+  if (!votesWithout(config, input.ledger, node.id).twoNode || peer === undefined)
     return { detect, wait: grace, fence };
   if (detect < heartbeat.deadtime && grace === 0) return { detect, wait: 0, fence };
   // An expired timer provides no information.

@@ -85,7 +85,7 @@ function armedState(target: NodeConfig, input: FencingInput): NodeFencing {
 function watchdogFault(id: NodeId, ledger: Ledger): string {
   if (currentTerms(ledger, id)?.tested?.passed === false) return 'its watchdog failed a drill';
   if (awaitsDrill(ledger, id)) return 'its watchdog has not been tested';
-  return mayBeIndependent(ledger)
+  return mayBeIndependent(ledger, id)
     ? 'it does not fence itself until both nodes reach the witness'
     : 'its own watchdog is not armed or is unsuitable for self-fencing';
 }

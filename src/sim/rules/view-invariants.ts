@@ -104,10 +104,25 @@ export function createViewInvariants({
     return witnessRole(toLedger(state?.records ?? [])).independent?.includes(incarnation.boot) === true;
   }
 
+  /** Whether the member has stored that an operator confirmed all nodes down, except for a group that is mostly present. */
+  function hasWaiver({ id, incarnation }: Member, present: ReadonlySet<number>): boolean {
+    const state = stored(id);
+    const { survivors = [], independent = [] } = witnessRole(
+      toLedger(typeof state === 'object' ? state.records : []),
+    );
+    return (
+      independent.includes(incarnation.boot) &&
+      2 * survivors.filter((one) => present.has(one)).length > survivors.length
+    );
+  }
+
   function quorate(view: View, withWitness = true): boolean {
     const { nodes, quorum } = config();
     const ids = new Set(view.members.map(({ id }) => id));
-    if (nodes.length === 2 && (quorum.twoNode || view.members.some(isIndependent))) return ids.size > 0;
+    const pair = nodes.filter(({ votes }) => votes > 0).map(({ id }) => id);
+    const voters = view.members.filter(({ id }) => pair.includes(id));
+    if (pair.length === 2 && (quorum.twoNode || voters.some(isIndependent))) return voters.length > 0;
+    if (view.members.some((member) => hasWaiver(member, ids))) return true;
     const sum = (all: typeof nodes): number => all.reduce((total, { votes }) => total + votes, 0);
     const witness = quorum.witness?.votes ?? 0;
     const expected = Math.max(quorum.expectedVotes, sum(nodes) + witness);

@@ -1,7 +1,6 @@
 /** Node 2 of the recommended pair loses its peer and the witness. The simulator checks S1 and S6 at every step. */
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { redundancy } from '#src/conditions/derived/redundancy.ts';
-import { Membership } from '#src/membership/membership.ts';
 import { useAllData } from '#src/sim/drbd-operator.ts';
 import { CABLE, pairXml, RECOMMENDED } from '#src/sim/pair/config.ts';
 import { pullCords, stopPicket } from '#src/sim/pair/faults.ts';
@@ -117,23 +116,6 @@ test('an Outdated copy is used on command, and the peer keeps its data until the
   expect(world.host(2).losses).toBe(1);
 });
 
-test('the witness is not waived if the peer has a version that would rely on a timeout', async () => {
-  const { peer } = Membership.prototype;
-  const older = vi.spyOn(Membership.prototype, 'peer').mockImplementation(function (this: Membership, id) {
-    const found = peer.call(this, id);
-    return found?.heartbeat
-      ? { ...found, heartbeat: { ...found.heartbeat, abilities: ['optional-witness'] } }
-      : found;
-  });
-  onTestFinished(() => older.mockRestore());
-  const pair = await started();
-  await loseBoth(pair);
-  expect(shown(pair, 'drbd.undecided')).toBe('[]');
-  void pair.world.host(2).daemon?.drbd.useAllData({ node: 'node2', who: 'operator', confirmDown: true });
-  await pair.run(30_000);
-  expect(places(pair)).toBe(' ');
-});
-
 test('a peer that returns with the witness starts nothing while the survivor is cut off', async () => {
   const pair = await started();
   setCable(pair, 'no-carrier');
@@ -230,12 +212,13 @@ test('a returning node resets a former survivor that hangs in its boot, and offe
   await pair.until('both guests', () => /^\d \d$/.test(places(pair)), 400_000);
 });
 
-test('the witness is not waived if a guest also has a shared disk', async () => {
+test('with a shared disk, the peer must stay off until it can rejoin', async () => {
   const pair = await started((xml) => xml.replace('</service>', '<sim name="lun" disk="/dev/sdb"/>$&'));
   await loseBoth(pair);
+  expect(shown(pair, 'drbd.undecided')).toContain('stays so until it can rejoin node2');
   useAllData(pair.world, 2, true);
   await pair.run(30_000);
-  expect(places(pair)).toBe(' ');
+  expect(shown(pair, 'quorum.waived')).toContain('power on node1 only while');
 });
 
 test('after a blackout, a service without DRBD starts once the unplugged peer has timed out', async () => {

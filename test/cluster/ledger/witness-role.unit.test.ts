@@ -53,7 +53,7 @@ test.each<[string, WitnessRole, lastVote: number, mayBeIndependent: boolean, fen
     { node: 1, epoch: epoch(5) },
     { node: 2, epoch: epoch(vote) },
   ];
-  expect([mayBeIndependent(ledger(role)), dependsOnWitness(ledger(role), 2, former)]).toEqual(expected);
+  expect([mayBeIndependent(ledger(role), 2), dependsOnWitness(ledger(role), 2, former)]).toEqual(expected);
 });
 
 test.each<[NodeStanding, WitnessRole, hasHandedOver: boolean, mayRun: boolean]>([
@@ -76,7 +76,7 @@ test.each<[WitnessRole, mayBeWaived: boolean, unopposed: readonly string[]]>([
 });
 
 test('an empty ledger has no independent node', () => {
-  expect([mayBeIndependent(ledgerOf()), mayRunIndependently(ledgerOf(), 2)]).toEqual([false, false]);
+  expect([mayBeIndependent(ledgerOf(), 2), mayRunIndependently(ledgerOf(), 2)]).toEqual([false, false]);
 });
 
 const UNKNOWN: WitnessRole = { optional: true, waivable: true };

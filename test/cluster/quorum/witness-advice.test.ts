@@ -73,10 +73,6 @@ test('after the loss of a host and the witness, a new witness and confirm-down r
   const remedy = /start picket-witness.*verify that it is off.*new witness at the same address/s;
   expect(endings(await reported(pair, 'quorum.lost'))).toMatch(remedy);
   expect(endings(await reported(pair, 'witness.vote-pending'))).toMatch(remedy);
-  const { code, message } = await confirmDown(world, 2, 'node1');
-  expect(code).toBe('INVAL');
-  expect(message).toContain('without quorum');
-  expect(message).toMatch(remedy);
 
   world.witness.replace();
   lan.set('witness', 'forwarding');

@@ -142,6 +142,7 @@ export async function run(world: World, planner: Planner, faults: Faults = {}): 
     absent,
     local,
     client,
+    applyWithRestarts: async (text, why) => void (await client.config.push({ text, name: '', who: '', why })),
     clock,
     random: createRandom(),
     who: 'root',

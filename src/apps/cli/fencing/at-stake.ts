@@ -14,6 +14,9 @@ export function fenceWarning(status: StatusDocument, node: string, action: 'off'
 export function confirmDownWarning(status: StatusDocument, node: string): string {
   return (
     `Continue only if you have verified that ${node} is powered off or unplugged.\n` +
+    (status.view?.quorate === true
+      ? ''
+      : `This node has no quorum, so ${node} must also stay disconnected from power until it can rejoin this node.\n`) +
     `If it is still running, its services will run twice and their disks will be destroyed. ${atStake(status, node)}`
   );
 }

@@ -118,7 +118,9 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
         throw new CliError(`cannot prompt without a terminal. Missing options: ${missing.join(', ')}`, 2);
       const node = { name, ips: addressesOf(config, fresh), ...fencing.of(name) };
       const all = shell === undefined ? hosts : [...hosts, { name, shell }];
-      edited = valid(addNode(text, config, node, await copiesToRecord(session, all)));
+      const status = await session.client?.status();
+      const isUpgraded = status?.nodesToUpgrade === undefined;
+      edited = valid(addNode(text, config, node, await copiesToRecord(session, all), isUpgraded));
       secrets = passwordFiles([node]);
     }
     const grown = good(edited.text);

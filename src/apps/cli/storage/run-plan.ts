@@ -8,9 +8,11 @@ import { sameJson } from '#src/host/json.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import { askToContinue, confirm } from '../fencing/commands.ts';
 import { withOperation } from '../rolling/operation.ts';
+import { refusalText, runSteps } from '../rolling/steps.ts';
 import type { ChangeOptions } from '../setup/change.ts';
 import { CliError } from '../shared/run.ts';
 import { print, printError } from '../shared/terminal.ts';
+import { user } from '../shared/user.ts';
 import { type Access, isChange } from './access.ts';
 import { withCluster } from './connect.ts';
 
@@ -37,14 +39,23 @@ export function withStorage(
 ): Promise<number> {
   if (process.getuid?.() !== 0 || !isChange(access))
     return withCluster(client, access, (current) => work({ current }));
-  return withOperation(client, { kind: 'storage', command }, options, async ({ enter }) => {
+  return withOperation(client, { kind: 'storage', command }, options, async ({ enter, fields }) => {
+    async function applyWithRestarts(text: string, why: string): Promise<void> {
+      const change = { text, why, who: user(), ...fields };
+      const result = await runSteps(client, options, () => client.rolling.applyConfig(change));
+      if (result.state === 'refused') throw new CliError(refusalText(result));
+    }
     // The record is taken only with the first step, so that an open prompt does not block the cluster.
     await enter(true);
     return withCluster(
       client,
       access,
       (current) =>
-        work({ current, beforeStep: enter, watch: (over) => watchForStop(client, createClock(), over) }),
+        work({
+          current: async () => ({ ...(await current()), applyWithRestarts }),
+          beforeStep: enter,
+          watch: (over) => watchForStop(client, createClock(), over),
+        }),
       options.dryRun !== true,
     );
   });

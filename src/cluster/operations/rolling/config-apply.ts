@@ -10,7 +10,10 @@ import { diffConfig } from '#src/cluster/config/diff.ts';
 import { OUTAGE } from '#src/cluster/config/host-check.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import { nodeChanges, withRunning } from '#src/cluster/config/restart-parts.ts';
+import { nodesToUpgrade } from '#src/cluster/ledger/upgrade.ts';
 import type { Preview } from '#src/cluster/operations/rolling/preview.ts';
+import { upgradeFirst } from '#src/conditions/remedies.ts';
+import { isReweighted } from '#src/config/membership/pair.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { type CopyHolders, droppedCopies, removalRefusal } from '#src/preflight/drbd/stranded-copies.ts';
@@ -71,6 +74,19 @@ export async function applyStep(
     );
   if (isActive && restarts.length + foreign.length === 0)
     return step('done', `${nameOf(current)} is ${dryRun === true ? 'already active' : 'active'}`);
+
+  const ledger = deps.ledger();
+  const outdated = nodesToUpgrade({
+    self: deps.self,
+    config: next.config,
+    ledger,
+    peers: deps.membership().peers(),
+  });
+  // The previous release counts only its own votes during the change, so two partitions could have quorum.
+  if (outdated.length > 0 && isReweighted(current.config.nodes, next.config.nodes))
+    return step('refused', 'the votes of a node cannot be changed during an upgrade', [
+      upgradeFirst(outdated),
+    ]);
 
   const present = deps.membership().agreement.activeView?.members.map(({ id }) => id) ?? [];
   // Once a daemon counts the new votes, finishing the change is the quickest way back to quorum.

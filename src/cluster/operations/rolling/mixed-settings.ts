@@ -4,6 +4,7 @@ import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { listed } from '#src/conditions/format.ts';
 import { START_WITNESS } from '#src/conditions/remedies.ts';
 import { formatDuration } from '#src/config/duration.ts';
+import { isReweighted } from '#src/config/membership/pair.ts';
 import type { ClusterConfig, HeartbeatConfig } from '#src/config/model.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -111,6 +112,10 @@ export function nodeChangeObjection(
   const judge = (config: ClusterConfig, voters: readonly NodeId[], witnessed: boolean): QuorumVerdict =>
     judgeQuorum({ ...votesOf(config), unsettled: outdated }, voters, witnessed);
   const restoreWitness = `The witness (${active.quorum.witness?.host}) does not respond to every node. First ${START_WITNESS.text}. If it is permanently lost, run: picket witness remove`;
+  // Only the witness can keep a removed node from continuing with its old cluster.xml. See isUseful in quorum/watch.ts.
+  const movesVote = removed.length > 0 && isReweighted(active.nodes, next.nodes);
+  if (movesVote && active.quorum.witness !== undefined && !reachesWitness)
+    return `${listed(removed.map(({ name }) => name))} cannot pass on its vote without the witness. ${restoreWitness}`;
   const drained = judge(active, ids, reachesWitness);
   const leaving = removed.find(({ id }) => members.includes(id));
   if (leaving !== undefined && !drained.quorate) {

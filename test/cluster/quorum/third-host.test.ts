@@ -1,0 +1,339 @@
+/** A pair with a third host that has no vote, and clusters whose missing nodes an operator confirms down. */
+import { describe, expect, test } from 'vitest';
+import type { CommandResult } from '#src/api/types/commands.ts';
+import type { Problem } from '#src/apps/setup/answers.ts';
+import { clusterText, type NodeAnswers } from '#src/apps/setup/cluster-text.ts';
+import { addNode, moveVote, removeNode } from '#src/apps/setup/edit-nodes.ts';
+import { removeWitness } from '#src/apps/setup/edit-witness.ts';
+import { commandLine } from '#src/conditions/step.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import type { EditedText } from '#src/config/xml/edit.ts';
+import { configText } from '#src/sim/daemon-run.ts';
+import { FENCE_PROGRAM } from '#src/sim/power.ts';
+import { readSimulationConfig } from '#src/sim/scenario/config.ts';
+import { createWorldFrom } from '#src/sim/world.ts';
+import type { World } from '#src/sim/world-type.ts';
+import { operate } from '#test/cluster/operations/steps.ts';
+import { isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+
+const configOf = (xml: string): ClusterConfig => readSimulationConfig(xml, 'cluster.xml').config;
+const range = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);
+const guest = (name: string): string => `<simguest name="${name}" memory="1024" bridge="br0"/>`;
+
+function answers(id: number, self: boolean): NodeAnswers {
+  const methods = [{ agent: FENCE_PROGRAM, attributes: {} }];
+  const bmc = { ip: `10.20.1.${id}`, user: 'picket', password: 'secret', methods };
+  return { name: `node${id}`, ips: [`10.20.0.${id}`], bmc, outlets: [], self };
+}
+
+function textOf(edited: EditedText | Problem): string {
+  if ('problem' in edited) throw new Error(edited.problem);
+  return edited.text;
+}
+
+/** The file of `picket init`, with one guest per host or with two guests on DRBD. */
+function initial(nodes: number, { witness = true, drbd = false, self = true } = {}): string {
+  const services = range(drbd ? 2 : nodes).map((id) =>
+    drbd
+      ? `<service name="g${id}" nodes="node1 node2"><drbd name="g${id}" resource="g${id}"/>${guest(`g${id}`)}</service>`
+      : `<service name="g${id}">${guest(`g${id}`)}</service>`,
+  );
+  return clusterText({
+    name: 'c',
+    links: ['lan'],
+    nodes: range(nodes).map((id) => answers(id, self)),
+    ping: undefined,
+    witness: witness ? '10.20.0.250' : undefined,
+    watchdog: self,
+  }).replace(/(<rm\b[^>]*)\/>/, `$1>${services.join('')}</rm>`);
+}
+
+const THREE = initial(3);
+const withoutNode2 = textOf(removeNode(THREE, configOf(THREE), 'node2'));
+
+/** These checkers keep counting the initial votes. S1 and S2 still apply. */
+const VOTE_RULES = ['S3', 'L2', 'L3'];
+
+/** Guest N runs on node N. */
+async function started(xml: string, ignored: readonly string[] = []): Promise<World> {
+  const world = createWorldFrom(configOf(xml), 1, undefined, { ignored, bootTime: () => 5_000 });
+  world.drbd.shortenPingInterval();
+  world.powerOnAll();
+  await world.until('everything runs', () => isWhole(world));
+  await world.run(10_000);
+  for (const [index, { id: service }] of world.config.services.entries()) {
+    const isThere = () => `${world.where(service)}` === `${index + 1}`;
+    if (!isThere()) world.apply({ kind: 'operator', node: 1, verb: 'migrate', service, target: index + 1 });
+    await world.until('the migration', isThere);
+  }
+  await world.run(10_000);
+  return world;
+}
+
+const places = (world: World): readonly string[] =>
+  world.config.services.map(({ id }) => `${world.where(id)}`);
+const codes = (world: World, node: number) => statusOf(world, node).conditions?.map(({ code }) => code);
+
+function untilOn(world: World, ...nodes: readonly number[]): Promise<unknown> {
+  const isThere = () => places(world).every((place) => nodes.includes(Number(place)));
+  return world.until(`all guests run on ${nodes}`, isThere, 120_000);
+}
+
+function pullCords(world: World, ...nodes: readonly number[]): void {
+  for (const node of nodes) {
+    world.apply({ kind: 'device', node, mode: 'shares-power' });
+    world.apply({ kind: 'power-off', node });
+  }
+}
+
+/** Each step after the first one restarts a daemon. */
+async function changeTo(world: World, xml: string, at: number, steps?: number) {
+  const operation = { kind: 'node-change', command: 'node', who: 'root', pid: 1, startTicks: 0 } as const;
+  const command = { text: configText(configOf(xml)), who: 'root', why: '', operation };
+  const [result] = await operate(
+    world,
+    [{ at, request: ({ rolling }) => rolling.applyConfig(command) }],
+    steps,
+  );
+  return [result?.state, ...(result?.state === 'refused' ? [result.message, ...result.problems] : [])].join(
+    '; ',
+  );
+}
+
+async function confirm(world: World, at: number, target: number): Promise<CommandResult | undefined> {
+  let result: CommandResult | undefined;
+  world.confirmOff(target);
+  void world
+    .host(at)
+    .daemon?.confirmDown({ node: `node${target}`, who: 'root' })
+    .then((answer) => {
+      result = answer;
+    });
+  await world.until('the result', () => result !== undefined, 60_000);
+  return result;
+}
+
+describe('a pair with a witness and a third host', () => {
+  test.each([
+    [[3], [2], 1],
+    [[3], [1], 2],
+    [[2], [3], 1],
+    [[2, 3], [], 1],
+  ])('takes over after the cords of %j and then %j are pulled', async (first, second, survivor) => {
+    const world = await started(THREE);
+    pullCords(world, ...first);
+    await world.run(60_000);
+    pullCords(world, ...second);
+    await untilOn(world, survivor);
+    expect(world.host(survivor).losses).toBe(0);
+  });
+
+  test.each([
+    ['the witness and then a voter', ['witness', 'voter']],
+    ['a voter and then the witness', ['voter', 'witness']],
+  ])('keeps the guest of the third host after losing %s', async (_, faults) => {
+    const world = await started(THREE);
+    for (const fault of faults) {
+      if (fault === 'witness') world.apply({ kind: 'witness', up: false });
+      else pullCords(world, 1);
+      await world.run(30_000);
+      if (codes(world, 2)?.includes('quorum.lost') === false && places(world)[0] === '')
+        await confirm(world, 2, 1);
+    }
+    await untilOn(world, 2, 3);
+    expect([places(world)[2], world.host(2).losses, world.host(3).losses]).toEqual(['3', 0, 0]);
+  });
+
+  test('fences the third host by timeout while the witness is down', async () => {
+    const world = await started(THREE);
+    world.apply({ kind: 'witness', up: false });
+    await world.run(30_000);
+    pullCords(world, 3);
+    await untilOn(world, 1, 2);
+  });
+
+  test('relies on no timeout while the third host may follow an independent voter', async () => {
+    const world = await started(THREE);
+    world.apply({ kind: 'witness', up: false });
+    await world.run(30_000);
+    for (const node of range(3)) world.apply({ kind: 'device', node, mode: 'fails' });
+    world.apply({ kind: 'split', groups: [[1], [2, 3]] });
+    world.apply({ kind: 'witness', node: 1, up: true });
+    await world.run(90_000);
+    expect(places(world)).toEqual(['1', '2', '3']);
+    expect(statusOf(world, 1).nodes.map(({ standing }) => standing)).toEqual(['member', 'lost', 'lost']);
+  });
+
+  test('hands the coordination back to a voter', async () => {
+    const world = await started(THREE);
+    for (const node of [1, 2]) world.apply({ kind: 'reset', node });
+    await world.run(60_000);
+    await world.until('everything runs', () => isWhole(world), 120_000);
+    expect(statusOf(world, 3).view?.coordinator).not.toBe('node3');
+  });
+});
+
+test.each([1, 2])('a DRBD pair without a witness survives node %i after its third host', async (node) => {
+  const pair = initial(2, { witness: false, drbd: true, self: false });
+  const world = await started(textOf(addNode(pair, configOf(pair), answers(3, false))));
+  world.apply({ kind: 'leave', node: 3 });
+  await world.run(20_000);
+  world.apply({ kind: 'pause', node, ms: 3_600_000 });
+  await untilOn(world, 3 - node);
+  expect(world.host(3 - node).losses).toBe(0);
+});
+
+describe('a change of the votes', () => {
+  async function withoutVoter(): Promise<World> {
+    const world = await started(THREE, VOTE_RULES);
+    pullCords(world, 2);
+    await untilOn(world, 1, 3);
+    await world.run(10_000);
+    return world;
+  }
+
+  test.each([1, 3])('makes the third host part of the pair, which survives node %i', async (node) => {
+    const world = await withoutVoter();
+    expect(await changeTo(world, withoutNode2, 1)).toBe('done');
+    await world.run(20_000);
+    expect([places(world)[2], world.host(1).losses, world.host(3).losses]).toEqual(['3', 0, 0]);
+    pullCords(world, node);
+    await untilOn(world, 4 - node);
+  });
+
+  test('gives a removed node no quorum with its old cluster.xml', async () => {
+    const world = await withoutVoter();
+    expect(await changeTo(world, withoutNode2, 1)).toBe('done');
+    const before = places(world);
+    for (const node of [1, 3]) world.apply({ kind: 'witness', node, up: false });
+    world.apply({ kind: 'power-on', node: 2 });
+    await world.run(120_000);
+    expect([places(world), world.host(1).losses, world.host(3).losses]).toEqual([before, 0, 0]);
+  });
+
+  test('does not remove a voter without the witness', async () => {
+    const world = await withoutVoter();
+    world.apply({ kind: 'witness', up: false });
+    await world.run(10_000);
+    expect(await changeTo(world, withoutNode2, 1)).toContain('cannot pass on its vote');
+  });
+
+  test('gives only one side quorum if the nodes split while they count differently', async () => {
+    const required = THREE.replace('<witness ', '<witness optional="no" ');
+    const swapped = textOf(moveVote(required, 'node2', 'node3'));
+    const world = await started(required, VOTE_RULES);
+    expect(await changeTo(world, swapped, 2, 2)).toBe('progress');
+    await world.run(20_000);
+    for (const node of range(3)) world.apply({ kind: 'device', node, mode: 'fails' });
+    for (const node of [1, 3]) world.apply({ kind: 'witness', node, up: false });
+    world.apply({ kind: 'split', groups: [[2], [1, 3]] });
+    await world.run(90_000);
+    expect(places(world).filter((place) => place.includes(','))).toEqual([]);
+    expect(range(3).filter((node) => statusOf(world, node).view?.quorate)).toEqual([]);
+  });
+
+  test.each([true, false])('moves a vote while the guests keep running (witness running: %s)', async (up) => {
+    const world = await started(THREE, VOTE_RULES);
+    world.apply({ kind: 'witness', up });
+    await world.run(20_000);
+    expect(await changeTo(world, textOf(moveVote(THREE, 'node2', 'node3')), 1)).toBe('done');
+    await world.run(20_000);
+    expect([places(world), world.power.powerCommands]).toEqual([['1', '2', '3'], []]);
+    // The switch fails, and only the direct cable is left.
+    for (const node of range(3)) world.apply({ kind: 'device', node, mode: 'fails' });
+    world.apply({ kind: 'witness', up: false });
+    world.apply({ kind: 'split', groups: [[2], [1, 3]] });
+    await world.run(60_000);
+    expect([world.host(1).losses, world.host(3).losses, places(world)[0], places(world)[2]]).toEqual([
+      0,
+      0,
+      '1',
+      '3',
+    ]);
+  });
+
+  test('replaces a dead witness by the vote of the third host', async () => {
+    const world = await started(THREE, VOTE_RULES);
+    world.apply({ kind: 'witness', up: false });
+    await world.run(20_000);
+    const next = textOf(removeWitness(THREE, configOf(THREE), undefined));
+    expect(await changeTo(world, next, 1)).toBe('done');
+    await world.run(20_000);
+    expect([places(world), world.hosts.map(({ losses }) => losses)]).toEqual([
+      ['1', '2', '3'],
+      [0, 0, 0],
+    ]);
+    pullCords(world, 1);
+    await untilOn(world, 2, 3);
+  });
+});
+
+describe('the confirmation of all missing nodes', () => {
+  const printed = (world: World, node: number): readonly string[] =>
+    statusOf(world, node).conditions?.flatMap(({ steps }) => steps.map(commandLine)) ?? [];
+
+  test.each([
+    { name: 'one of three voters', xml: initial(3, { witness: false }), off: [2, 3] },
+    { name: 'one of three without watchdogs', xml: initial(3, { witness: false, self: false }), off: [1, 2] },
+    { name: 'the host without a vote', xml: THREE, off: [1, 2] },
+    { name: 'two of five', xml: initial(5, { witness: false }), off: [1, 2, 4] },
+    { name: 'one of a pair with shared storage', xml: initial(2), off: [2], witness: false },
+  ])('lets $name continue, until the others have returned', async ({ xml, off, witness = true }) => {
+    const world = await started(xml);
+    const left = world.hosts.flatMap(({ id }) => (off.includes(id) ? [] : id));
+    const at = left.at(-1) ?? 0;
+    if (!witness) world.apply({ kind: 'witness', up: false });
+    pullCords(world, ...off);
+    await world.run(90_000);
+    expect(codes(world, at)).toContain('quorum.waivable');
+    expect(printed(world, at)).toEqual(
+      expect.arrayContaining(off.map((id) => `picket confirm-down node${id}`)),
+    );
+    for (const target of off) {
+      expect(statusOf(world, at).view?.quorate).not.toBe(true);
+      const code = target === off.at(-1) ? 'SUCCESS' : 'AGAIN';
+      expect(await confirm(world, at, target)).toMatchObject({ code });
+    }
+    await untilOn(world, ...left);
+    const state = () => [places(world), left.map((id) => world.host(id).losses)];
+    const before = state();
+    world.apply({ kind: 'restart-daemon', node: at });
+    await world.run(40_000);
+    if (!witness) world.apply({ kind: 'witness', up: true });
+    for (const node of off) {
+      world.apply({ kind: 'power-on', node });
+      await world.run(40_000);
+    }
+    await world.until('all nodes have rejoined', () => isWhole(world));
+    expect(state()).toEqual(before);
+    expect(codes(world, at)).not.toContain('quorum.waived');
+    if (world.config.watchdog === undefined) return;
+    // The survivor fences itself again, and the others rely on that.
+    pullCords(world, at);
+    await untilOn(world, ...range(world.hosts.length).filter((id) => id !== at));
+  });
+
+  test('is refused while another missing node has power again', async () => {
+    const world = await started(initial(3, { witness: false }));
+    pullCords(world, 2, 3);
+    await world.run(90_000);
+    await confirm(world, 1, 2);
+    world.apply({ kind: 'split', groups: [[1], [2, 3]] });
+    world.apply({ kind: 'power-on', node: 2 });
+    await world.run(20_000);
+    expect(await confirm(world, 1, 3)).toMatchObject({ code: 'INVAL' });
+    expect(places(world)).toEqual(['', '', '']);
+  });
+
+  test('is part of the one command that starts DRBD guests on the last of three voters', async () => {
+    const world = await started(initial(3, { witness: false, drbd: true }));
+    pullCords(world, 2, 3);
+    await world.run(90_000);
+    const command = 'picket drbd use-data --all node1 --confirm-down';
+    expect(printed(world, 1)).toContain(command);
+    world.apply({ kind: 'follow-advice', node: 1, command });
+    await untilOn(world, 1);
+    for (const node of [2, 3]) world.apply({ kind: 'power-on', node });
+    await world.until('everything runs', () => isWhole(world), 120_000);
+  });
+});
