@@ -41,7 +41,6 @@ async function withThirdHost(change = (text: string) => text, design: DesignName
 function expectReplaced(world: World): void {
   expect([0, 1, 2].map((index) => contentsOn(world, index))).toEqual([DATA, DATA, DATA]);
   expect(nodesOf(world)).toEqual({ db: 'node1 node3', web: 'node1 node3' });
-  expect(configOf(world.clusterXml).nodes.map(({ votes }) => votes)).toEqual([1, 0, 1]);
   expect(
     world.hosts.map(({ resources }) => [...resources.values()].map(({ network }) => network).join()),
   ).toEqual(['Connected,Connected,Connected', '', 'Connected,Connected,Connected']);
@@ -106,6 +105,7 @@ test('one guest at a time has a single copy, and the plan states for how long', 
   expect([ok, message]).toEqual([true, expect.stringContaining('picket node remove node2')]);
   expect(warnings?.join()).toMatch(/at least 18 s for 2 GiB for the largest guest/);
   expectReplaced(world);
+  expect(configOf(world.clusterXml).nodes.map(({ votes }) => votes)).toEqual([1, 0, 1]);
   expect((await succeed(world, replace)).changes).toEqual([]);
 });
 

@@ -102,7 +102,7 @@ export const CMAN = element(
   {
     two_node: may(
       FLAG,
-      'Allow either node of a two-node cluster to continue alone after its peer is confirmed off.',
+      'Allow either node of a two-node cluster to continue alone after its peer is confirmed off. Further nodes must have no vote.',
       'yes if there are exactly two nodes with one vote each',
     ),
     expected_votes: may(
@@ -169,7 +169,7 @@ export const WITNESS = element({
   votes: may(integer(1, 255), "The witness's votes. Must be less than the sum of the nodes' votes.", '1'),
   optional: may(
     FLAG,
-    'Two nodes use the two-node rule while the witness is unreachable, and a sole survivor keeps running without it. Has no effect unless there are two nodes, and they and the witness have one vote each.',
-    'yes with two nodes',
+    'Two nodes use the two-node rule while the witness is unreachable, and a sole survivor keeps running without it. Has no effect unless two nodes and the witness have one vote each, and any further node has none.',
+    'yes with two voting nodes',
   ),
 });
