@@ -18,7 +18,8 @@
  * cannot detect it, and neither can one that has recorded this node's departure. The operator therefore confirms that the
  * peer stays without power (see S2 in ARCHITECTURE.md).
  *
- * Both nodes have stored `optional` before the model begins.
+ * Both nodes have stored `optional` before the model begins. A node without a vote is not modeled, and neither is a waiver
+ * with `survivors`.
  *
  * Each switch disables one measure: NO_NEUTRAL, NO_WITNESS_CHECK, NO_VOTE_FIRST, KEEP_AFTER_BOOT, NO_SURVIVAL_CHECK,
  * TRUST_DEPARTURE and KEEP_ANY_DEPARTURE.

@@ -1,5 +1,6 @@
 /** Adds a node to cluster.xml or removes one, together with its addresses, fence devices and failover domain entries. */
 
+import { voteEdits } from '#src/config/edit/node-votes.ts';
 import { serviceNodeEdits } from '#src/config/edit/service-nodes.ts';
 import { elementLines } from '#src/config/import/xml-text.ts';
 import { pairOf } from '#src/config/membership/pair.ts';
@@ -12,7 +13,7 @@ import type { CopyHolders } from '#src/preflight/drbd/stranded-copies.ts';
 import { resourcesOf } from '#src/preflight/drbd/stranded-copies.ts';
 import type { Problem } from './answers.ts';
 import { clusterNode, type NodeAnswers } from './cluster-text.ts';
-import { hasSelfMethod, quorumEdits, shapeOf, voteEdits } from './edit-quorum.ts';
+import { hasSelfMethod, quorumEdits, shapeOf } from './edit-quorum.ts';
 import { fenceDeviceElements } from './node-fencing.ts';
 import { deriveQuorum, staysPair } from './quorum-settings.ts';
 
@@ -43,7 +44,7 @@ export function addNode(
     const element = elementLines(clusterNode(node, id, config.heartbeat.links, hasVote));
     const edits = [
       insertion(body, places, 'clusternodes', ['clusternode'], element),
-      ...promotions(body, places, promoted),
+      ...voteEdits(body, places, promoted, true),
       ...quorumEdits(body, places, config, change),
       ...serviceNodeEdits(body, places, missingLimits({ ...config, nodes }, holders), nodes),
     ];
@@ -56,27 +57,6 @@ export function addNode(
 
 export function withoutVote(nodes: readonly NodeConfig[]): readonly NodeConfig[] {
   return nodes.filter(({ votes }) => votes === 0);
-}
-
-export function promotions(
-  text: string,
-  places: readonly ElementPlace[],
-  nodes: readonly NodeConfig[],
-): readonly Edit[] {
-  return nodes.flatMap(({ name }) => voteEdits(text, nodeElements(text, places, name), true));
-}
-
-export function moveVote(text: string, from: string, to: string): EditedText | Problem {
-  return editCluster(text, (body, places) => [
-    ...voteEdits(body, nodeElements(body, places, from), false),
-    ...voteEdits(body, nodeElements(body, places, to), true),
-  ]);
-}
-
-function nodeElements(text: string, places: readonly ElementPlace[], name: string): readonly ElementPlace[] {
-  return places.filter(
-    (place) => place.name === 'clusternode' && isSameNode(name, nameOf(text, place) ?? ''),
-  );
 }
 
 /** The node that takes over the vote of a removed node of a pair. It is the one that the most services are limited to. */
@@ -143,7 +123,7 @@ export function removeNode(
     return [
       ...[node, ...others].map((place) => removal(body, place)),
       ...lists.flatMap((place) => addressRemoval(body, place, name) ?? []),
-      ...promotions(body, places, heir),
+      ...voteEdits(body, places, heir, true),
       ...quorumEdits(body, places, config, shape, router),
       ...serviceNodeEdits(body, places, new Map(limits), nodes),
     ];

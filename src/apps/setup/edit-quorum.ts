@@ -68,11 +68,6 @@ export function quorumEdits(
   ].filter((edit) => edit !== undefined);
 }
 
-/** Gives each of the nodes the default of one vote, or none. */
-export function voteEdits(text: string, nodes: readonly ElementPlace[], hasVote: boolean): readonly Edit[] {
-  return nodes.flatMap((node) => attributeEdits(text, [node], { votes: hasVote ? undefined : '0' }));
-}
-
 /** Sets the attributes on the first element, and removes those that are undefined. An emptied `<cman>` is removed. */
 function attributeEdits(
   text: string,

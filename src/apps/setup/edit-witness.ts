@@ -1,4 +1,5 @@
 /** Adds the witness and self-fencing to cluster.xml, or removes them. A text that needs no change keeps its version. */
+import { voteEdits } from '#src/config/edit/node-votes.ts';
 import { SELF_METHOD } from '#src/config/fencing/watchdog.ts';
 import { elementLines, type XmlText } from '#src/config/import/xml-text.ts';
 import { pairOf } from '#src/config/membership/pair.ts';
@@ -6,7 +7,7 @@ import type { ClusterConfig } from '#src/config/model.ts';
 import { type Edit, type EditedText, editCluster, insertionAfter, removal } from '#src/config/xml/edit.ts';
 import type { ElementPlace } from '#src/config/xml/places.ts';
 import type { Problem } from './answers.ts';
-import { nameOf, promotions, withoutVote } from './edit-nodes.ts';
+import { nameOf, withoutVote } from './edit-nodes.ts';
 import { elementsAt, quorumEdits } from './edit-quorum.ts';
 
 const METHODS = 'clusternodes/clusternode/fence/method';
@@ -66,7 +67,7 @@ export function removeWitness(
   return edit(text, (body, find, places) =>
     find('witness').flatMap((witness) => [
       removal(body, witness),
-      ...promotions(body, places, promoted),
+      ...voteEdits(body, places, promoted, true),
       ...quorumEdits(body, places, config, change, router),
     ]),
   );

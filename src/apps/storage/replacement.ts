@@ -4,8 +4,9 @@
  * The old copy is down before its peer expects the new node. Without a shared secret, the peer could otherwise
  * connect to the old node, and fence the new one for its loss.
  */
-import { moveVote } from '#src/apps/setup/edit-nodes.ts';
+
 import { listed } from '#src/conditions/format.ts';
+import { moveVote } from '#src/config/edit/node-votes.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import { partnerOf } from '#src/config/membership/pair.ts';
 import type { ServiceConfig } from '#src/config/model.ts';

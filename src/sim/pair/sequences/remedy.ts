@@ -44,7 +44,12 @@ export function warnsOfLoss(text: string, { sides, written }: Device, node: numb
 export function applyRemedy(site: Site, { step, printedOn }: Remedy): void {
   const { world, active } = site;
   for (const { id, name, powered } of world.hosts) {
-    if (!powered || step.condition?.kind !== 'node-is-off' || step.condition.node !== name) continue;
+    if (
+      !powered ||
+      step.condition?.kind !== 'node-is-off' ||
+      !step.condition.node.split(/,? /).includes(name)
+    )
+      continue;
     active.add(`cords:${id}`);
     EVENTS.cords.begin(site, id);
   }
