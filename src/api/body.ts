@@ -5,8 +5,8 @@ import { ProblemError, problem, refuse } from './problem.ts';
 
 /** The default maximum size of a request body, in bytes. */
 export const BODY_LIMIT = 64 * 1024;
-export const MAX_VALUES = 20_000;
-export const MAX_DEPTH = 32;
+const MAX_VALUES = 20_000;
+const MAX_DEPTH = 32;
 /** Each piece costs time and memory, however small it is. */
 export const MAX_PIECES = 8_192;
 /** How much of a refused body is read and discarded, so that the client can receive the error response. */

@@ -12,8 +12,8 @@ import type { Position } from './positions.ts';
 /** The maximum nesting depth. */
 export const XML_DEPTH_LIMIT = 64;
 /** 10,000 services with three resources each have 40,000 elements. */
-export const MAX_ELEMENTS = 100_000;
-export const MAX_ATTRIBUTES = 400_000;
+const MAX_ELEMENTS = 100_000;
+const MAX_ATTRIBUTES = 400_000;
 
 /** Thrown when further parsing cannot produce useful messages. */
 export class StopParsing extends Error {}
