@@ -62,6 +62,7 @@ export function coordinatorOn(
       couldJoin: () => false,
       lacksDaemon: () => false,
       keeperBoot: () => undefined,
+      isHeldUnwritable: () => false,
       membersSince: 0,
     },
     storageAwaitsFence: () => false,
