@@ -32,7 +32,8 @@ export function followAdvice(parts: AdviceParts, node: number, command?: string)
   const status = asks(parts.world.host(node))?.status();
   if (status === undefined) return false;
   if (command !== undefined) {
-    const steps = proposedSteps(status).filter((step) => commandLine(step) === command);
+    const printed = [...proposedSteps(status), ...(status.conditions ?? []).flatMap((one) => one.steps)];
+    const steps = printed.filter((step) => commandLine(step) === command);
     return followOne(
       parts,
       node,

@@ -570,7 +570,12 @@ export function createWorldFrom(
     for (const { id } of hosts) {
       const isDisconnected =
         isDrbdDisconnected?.() ?? (drbd.devices.length > 0 && hasDrbd(id) && !replicates());
-      if (isDisconnected || services.needsReset(id) || drbd.needsFence(id)) storageFaults.set(id, now());
+      // A hung disk prevents the handshake that would resume the peer.
+      const blocksPeer =
+        drbd.disks.speed(id) === 'hangs' &&
+        drbd.devices.some(({ connected, sides }) => !connected && sides[2 - id]?.frozen);
+      if (isDisconnected || blocksPeer || services.needsReset(id) || drbd.needsFence(id))
+        storageFaults.set(id, now());
     }
     for (const part of [contact, exemptions, early, requests, fencing, stops, failedStops]) part.sample();
     if (judgesTakeover) history.sample();
