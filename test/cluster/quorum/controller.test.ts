@@ -41,6 +41,7 @@ function fixture(config = WITNESSED) {
   };
   const controller = createQuorumController({
     unsettledVoters: () => [],
+    reweighted: () => [],
     self: member(1),
     config: () => config,
     keys: KEYS,

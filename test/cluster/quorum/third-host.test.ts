@@ -155,13 +155,13 @@ describe('a pair with a witness and a third host', () => {
 
   test('relies on no timeout while the third host may follow an independent voter', async () => {
     const world = await started(THREE);
-    world.apply({ kind: 'witness', up: false });
+    for (const node of range(3)) world.apply({ kind: 'witness', node, up: false });
     await world.run(30_000);
     for (const node of range(3)) world.apply({ kind: 'device', node, mode: 'fails' });
     world.apply({ kind: 'split', groups: [[1], [2, 3]] });
     world.apply({ kind: 'witness', node: 1, up: true });
     await world.run(90_000);
-    expect(places(world)).toEqual(['1', '2', '3']);
+    expect([places(world), statusOf(world, 1).witness?.ours]).toEqual([['1', '2', '3'], true]);
     expect(statusOf(world, 1).nodes.map(({ standing }) => standing)).toEqual(['member', 'lost', 'lost']);
   });
 
@@ -209,6 +209,7 @@ describe('a change of the votes', () => {
     for (const node of [1, 3]) world.apply({ kind: 'witness', node, up: false });
     world.apply({ kind: 'power-on', node: 2 });
     await world.run(120_000);
+    expect(statusOf(world, 2).view).toBeNull();
     expect([places(world), world.host(1).losses, world.host(3).losses]).toEqual([before, 0, 0]);
   });
 

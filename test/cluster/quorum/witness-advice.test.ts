@@ -77,7 +77,7 @@ test('after the loss of a host and the witness, a new witness and confirm-down r
   world.witness.replace();
   lan.set('witness', 'forwarding');
   const shows = (text: string): boolean => JSON.stringify(statusOf(world, 2)).includes(text);
-  await pair.until('status to advise confirm-down', () => shows('picket confirm-down node1'), 120_000);
+  await pair.until('quorum', () => statusOf(world, 2).view?.quorate === true, 30_000);
   expect(await confirmDown(world, 2, 'node1')).toMatchObject({ code: 'SUCCESS' });
   await pair.run(20_000);
   if (shows('use-data --all')) useAllData(world, 2, false);
