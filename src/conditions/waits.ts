@@ -169,7 +169,7 @@ export const WAITS = {
     area: 'fencing',
     meaning: 'A host has lost only its daemon, and is not fenced because no service is waiting for that.',
     title: ({ node }) => `${node} has lost its daemon, and is not being fenced`,
-    impact: () => 'its services run unmonitored, and no service can move. Starting a service fences it',
+    impact: () => 'its services run unmonitored, and no service can be started or moved',
     render: ({ node }: Named<'node' | 'cause'>) => ({
       ends: [
         `${node} rejoins`,

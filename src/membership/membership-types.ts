@@ -54,8 +54,6 @@ export interface MembershipDelegate
   servesNothing?(): boolean;
   canReplace?(held: NodeId): boolean;
   awaitsStart?(): boolean;
-  /** See Coordinator. */
-  hasStrandedGuest?(held: NodeId): boolean;
   disksDown?(): Heartbeat['disksDown'];
   feedsBmc?(): boolean;
   lacksWitness?(): boolean;

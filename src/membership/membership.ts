@@ -51,8 +51,6 @@ export class Membership {
   readonly #confirmedDown = new Set<NodeId>();
   /** The nodes that have been in a view with this daemon. */
   readonly #met = new Set<NodeId>();
-  /** When each held peer last stranded a guest. The coordinator that reports this is gone before the next view is merged. */
-  readonly #strandedAt = new Map<NodeId, Millis>();
   #peerJoiningAt: Millis = -Infinity;
   #ioWait = { since: 0, seenAt: -Infinity };
   readonly #admission: Admission;
@@ -419,12 +417,10 @@ export class Membership {
   isHeldUnwritable(id: NodeId): boolean {
     const { state, heartbeat, incarnation } = this.peer(id) ?? {};
     if (heartbeat?.unwritable !== true || incarnation === undefined || !isHeard(state)) return false;
-    const { delegate, config } = this.#deps;
+    const { delegate } = this.#deps;
     const isFutile =
       heartbeat.servesNothing === true || (!this.#met.has(id) && delegate.awaitsStart?.() === true);
     if (isFutile && delegate.canReplace?.(id) === true) return false;
-    if (delegate.hasStrandedGuest?.(id) === true) this.#strandedAt.set(id, this.#now());
-    if (this.#now() - (this.#strandedAt.get(id) ?? -Infinity) < config.deadtime) return false;
     return delegate.barred({ id, incarnation }) === undefined && !this.#awaitsFence();
   }
 

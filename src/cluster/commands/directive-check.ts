@@ -10,11 +10,17 @@ import { serviceId } from '#src/config/services/no-service.ts';
 const STARTS: ReadonlySet<ServiceVerb> = new Set<ServiceVerb>(['enable', 'restart', 'relocate', 'migrate']);
 
 /**
- * Refuses a command that a shutdown, maintenance, a cluster lock or the lack of quorum forbids. Moves and restarts are treated
+ * Refuses a command that a shutdown, maintenance, a cluster lock, the lack of quorum or a spared node forbids.
+ * Moves and restarts are treated
  * as starts, because they would stop a service that could not be started again.
  */
 export function directiveObjection(
-  { directives, shutdown, quorum }: Pick<Coordinator, 'directives' | 'shutdown' | 'quorum'>,
+  {
+    directives,
+    shutdown,
+    quorum,
+    spared,
+  }: Pick<Coordinator, 'directives' | 'shutdown' | 'quorum' | 'spared'>,
   { verb }: ServiceCommand,
 ): CommandResult | undefined {
   if (shutdown.current() !== undefined && STARTS.has(verb)) {
@@ -32,7 +38,10 @@ export function directiveObjection(
     const advice = advise`no service can be started or moved without quorum (${reason}). For details, run: ${picket('status')}`;
     return { code: 'QUORUM', ...messageOf(advice), owner: null };
   }
-  return undefined;
+  const node = STARTS.has(verb) ? spared() : undefined;
+  if (node === undefined) return undefined;
+  const advice = advise`no service can be started or moved until ${node} rejoins. To reset ${node} and restart its services elsewhere instead, run: ${picket('fence', node)}`;
+  return { code: 'AGAIN', ...messageOf(advice), owner: null };
 }
 
 /** Makes the preferred node the target of the command, if that node can run the service. */

@@ -42,8 +42,6 @@ import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId, NodeRecord } from '#src/membership/types.ts';
 import { canMoveExternally, migratableAmong, mustLend } from '#src/resources/migratable.ts';
-import { isMigrating } from '#src/resources/rules/migrating.ts';
-import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import { isOverdue } from '#src/resources/rules/unmanaged.ts';
 import { createViewFences, type ViewFencesDeps } from './fences.ts';
 import { partitionWarning } from './partition-warning.ts';
@@ -85,8 +83,8 @@ export interface Coordinator extends CoordinatorParts {
     /** Must be called when the known differences between DRBD copies have changed. */
     differencesChanged(): void;
   };
-  /** Whether a guest has long been down in a migration to or from the absent node. */
-  hasStrandedGuest(node: NodeId): boolean;
+  /** The name of a lost node whose fence has been postponed. See sparing.ts. */
+  spared(): string | undefined;
   /** Why no optional move may begin now. */
   movesBlocked(): string | undefined;
   /** Admits a node that a fence loop excludes, on an operator's request. Resolves with whether that was committed. */
@@ -221,10 +219,9 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     changed,
   });
 
-  const isDownInMigration = watchOrphanedMigrations({ ...deps, members, nodeName });
   const whySpared = createSparing({
     ...deps,
-    isDownInMigration,
+    isDownInMigration: watchOrphanedMigrations({ ...deps, members, nodeName }),
     ledger: deps.currentLedger,
     nodeName,
     lost: fences.lost,
@@ -394,11 +391,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     decisionsBlocked,
     startsBlocked,
     movesBlocked,
-    hasStrandedGuest: (node) =>
-      config().services.some(({ id }) => {
-        const entry = services.entry(id);
-        return isMigrating(entry) && mayRunOn(entry).includes(node) && isDownInMigration(id, entry);
-      }),
+    spared: () => fences.lost().filter(fences.isSpared).map(nodeName)[0],
     recordLeft(node) {
       if (stopped) return Promise.resolve(false);
       gone.add(node);

@@ -18,7 +18,6 @@ import { findLost } from '#src/membership/lost.ts';
 import { hasMajority, judgeQuorum } from '#src/membership/quorum.ts';
 import type { Incarnation, Ledger, Member, NodeId, NodeRecord } from '#src/membership/types.ts';
 import { returnsTo } from '#src/resources/flapping.ts';
-import { isMigrating } from '#src/resources/rules/migrating.ts';
 import { isOnItsWay } from '#src/resources/rules/relations.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { mayRunOn, newEntry } from '#src/resources/rules/service-record.ts';
@@ -383,10 +382,10 @@ function isLost(id: NodeId, input: Merge, context: MergeContext, base: Ledger): 
   if (!mayBeHeld(id)) return true;
   if (input.startUp) return !holdsAtStartUp(input, context, base);
   if (context.held(id)) return false;
-  // Only a member or a fence can complete an operation. A migrating guest keeps running (orphaned-migrations.ts).
+  // Only a member or a fence can complete an operation. A migrating guest would otherwise stay paused on its target.
   const isBusy = context.config.services.some((service) => {
     const entry = serviceEntry(base, service.id);
-    return entry !== undefined && isOnItsWay(entry) && !isMigrating(entry) && mayRunOn(entry).includes(id);
+    return entry !== undefined && isOnItsWay(entry) && mayRunOn(entry).includes(id);
   });
   if (isBusy && nodeRecord(base, id).standing !== 'held') return true;
   // A hold blocks starts, so a hold without a time limit would prevent the failover of another node.

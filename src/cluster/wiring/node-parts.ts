@@ -169,7 +169,6 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       hasStalledDisk: (): boolean => drbd.hasStalledDisk(),
       servesNothing: () => servesNothing(config(), local, watches.networks()),
       awaitsStart: (): boolean => awaitsStart(config(), context.ledger(), local),
-      hasStrandedGuest: (held) => hooks.coordinator()?.hasStrandedGuest(held) === true,
       canReplace: (held) =>
         canReplace({ config: config(), ledger: context.ledger(), view: membership.usableView }, held),
       disksDown: () => departure.disksDown,

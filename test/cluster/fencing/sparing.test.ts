@@ -26,6 +26,12 @@ async function started(wiring: Wiring = RECOMMENDED, edit = (xml: string): strin
       world.apply({ kind: 'operator', node: 1, verb, service: 'service:guest1', ...(target && { target }) });
       await pair.run(10_000);
     },
+    async standby(on: boolean, ...targets: number[]) {
+      for (const target of targets) {
+        world.apply({ kind: 'standby', node: 1, on, target });
+        await pair.run(1_000);
+      }
+    },
     async takesOver() {
       await pair.until('the takeover', () => outcome().servers.every((node) => node === 1), 90_000);
       expect(outcome()).toEqual(TAKEN_OVER);
@@ -174,14 +180,26 @@ test('a host is fenced for its own suspended guests', async () => {
 test('a host is fenced for a guest that must start, but only if another node can start it', async () => {
   const pair = await started();
   await pair.command('disable');
-  pair.world.apply({ kind: 'standby', node: 1, on: true, target: 1 });
-  await pair.run(1_000);
-  await pair.loseDaemon();
+  await pair.standby(true, 1, 2);
   await pair.command('enable');
+  await pair.loseDaemon();
   await pair.run(20_000);
   expect(pair.outcome().losses).toEqual([0, 0]);
-  pair.world.apply({ kind: 'standby', node: 1, on: false, target: 1 });
+  await pair.standby(false, 1);
   await pair.takesOver();
+});
+
+test('a command that would need the fence is refused, and names it', async () => {
+  const pair = await started();
+  await pair.command('disable');
+  await pair.loseDaemon();
+  const result = pair.world.host(1).daemon?.service({ verb: 'enable', service: 'service:guest1' });
+  await pair.run(20_000);
+  expect(await result).toMatchObject({
+    code: 'AGAIN',
+    message: expect.stringContaining('picket fence node2'),
+  });
+  expect(pair.outcome().losses).toEqual([0, 0]);
 });
 
 test('a host with a keeper is not mistaken for one that is booting, when the guest of its rebooted peer waits', async () => {
@@ -198,11 +216,13 @@ test('a start waits until DRBD has updated the copy that the guest of the fenced
   await pair.command('disable');
   setCable(pair, 'no-carrier');
   await pair.run(30_000);
+  await pair.standby(true, 1, 2);
+  await pair.command('enable');
   pair.world.drbd.setResyncTime(70_000);
   setCable(pair, 'up');
   await pair.loseDaemon();
-  await pair.command('enable');
-  await pair.run(15_000);
+  await pair.standby(false, 1);
+  await pair.run(24_000);
   expect(pair.outcome().losses).toEqual([0, 0]);
   await pair.takesOver();
 });

@@ -269,7 +269,7 @@ describe('a system disk that turns read-only', () => {
       100s operator node1 migrate mail to node1
       101s disk ${node} read-only
       101s operator node1 freeze web
-      200s check service mail runs on node1
+      200s check service mail runs on ${node === 'node1' ? 'node2' : 'node1'}
       200s end`,
     );
   });

@@ -49,11 +49,12 @@ describe('with both daemons down', () => {
     await pair.recoversWithoutReboot();
   });
 
-  test('a host that loses the witness is reset, because its peer may be taking over', async () => {
+  test('a host that loses the witness and its peer is reset, because its peer may be taking over', async () => {
     const pair = await started();
     pair.kill(1, 2);
     await pair.run(20_000);
     pair.lan.set('host2', 'down');
+    setCable(pair, 'no-carrier');
     await pair.run(15_000);
     expect(pair.losses()).toEqual([0, 1]);
   });

@@ -107,7 +107,7 @@ test.each([
   { side: 'target', hasGuard: true },
   { side: 'target', hasGuard: false },
 ] as const)(
-  'a $side that cannot write is fenced only for a paused guest (guard: $hasGuard)',
+  'a $side that cannot write is not fenced, and the guest keeps running (guard: $hasGuard)',
   async ({ side, hasGuard }) => {
     const { world } = await started();
     world.apply({ kind: 'behave', service: ID, node: 1, operation: 'migrate', manner: 'slow' });
@@ -117,6 +117,6 @@ test.each([
     // This change makes the node detect its fault before the migration is complete.
     world.apply({ kind: 'operator', node: 1, verb: 'freeze', service: 'service:guest2' });
     await world.run(150_000);
-    expect([world.where(ID).length, world.host(nodes[side]).losses]).toEqual([1, Number(!hasGuard)]);
+    expect([world.where(ID).length, world.host(nodes[side]).losses]).toEqual([1, 0]);
   },
 );
