@@ -1,5 +1,6 @@
 /** Daemons that cannot start, as after a bad upgrade, on the reference pair with a witness and watchdogs. */
 import { expect } from 'vitest';
+import { WITNESS } from '#test/lab/lab.ts';
 import { HOSTS, peerOf } from '#test/lab/pair/pair.ts';
 import { defineRowTests } from '#test/lab/pair/row-tests.ts';
 import { statusWhen } from './cluster.ts';
@@ -8,6 +9,8 @@ import { obtainVirtualPair, type VirtualPair } from './virtual-pair.ts';
 const DROP_IN = '/run/systemd/system/picket.service.d/broken.conf';
 /** Together with the writes during the fault, this exceeds the lease and three timeouts. */
 const ABSENCE_S = 30;
+/** This exceeds the deadtime and the grace period without quorum. */
+const OUTAGE_S = 70;
 
 const onAll = (pair: VirtualPair, hosts: readonly string[], script: string) =>
   Promise.all(hosts.map((host) => pair.shell(host, script)));
@@ -25,6 +28,13 @@ async function startDaemonsOn(pair: VirtualPair, hosts: readonly string[]) {
 
 const startDaemons = (pair: VirtualPair) => startDaemonsOn(pair, HOSTS);
 
+async function restartWitness(pair: VirtualPair) {
+  const script = `systemctl stop picket-witness; sleep ${OUTAGE_S}; systemctl start picket-witness`;
+  await pair.shell(WITNESS, script);
+  for (const host of HOSTS)
+    expect(await pair.shell(host, 'cat /sys/class/watchdog/watchdog0/state')).toMatch(/^active/);
+}
+
 const isSpared = (pair: VirtualPair, host: string) =>
   statusWhen(pair.lab, peerOf(host), 'the decision not to fence', ({ conditions = [] }) =>
     conditions.some(({ code }) => code === 'fence.spared'),
@@ -34,17 +44,22 @@ defineRowTests<VirtualPair>(
   [
     {
       number: 11,
-      fault: 'both daemons stay down',
+      fault: 'both daemons stay down, and the witness restarts',
       guest: 'stays',
-      inject: (pair) => breakDaemons(pair, HOSTS),
+      async inject(pair) {
+        await breakDaemons(pair, HOSTS);
+        await restartWitness(pair);
+      },
       undo: startDaemons,
     },
     {
       number: 11,
-      fault: 'a daemon stays down',
+      fault: 'a daemon stays down, and the witness restarts',
       guest: 'stays',
       async inject(pair, host) {
         await breakDaemons(pair, [host]);
+        await isSpared(pair, host);
+        await restartWitness(pair);
         await isSpared(pair, host);
       },
       undo: startDaemons,
