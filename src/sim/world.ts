@@ -570,10 +570,10 @@ export function createWorldFrom(
     for (const { id } of hosts) {
       const isDisconnected =
         isDrbdDisconnected?.() ?? (drbd.devices.length > 0 && hasDrbd(id) && !replicates());
-      // A hung disk prevents the handshake that would resume the peer.
+      // A hung disk prevents the first handshake after a boot, which would resume the peer.
       const blocksPeer =
         drbd.disks.speed(id) === 'hangs' &&
-        drbd.devices.some(({ connected, sides }) => !connected && sides[2 - id]?.frozen);
+        drbd.devices.some(({ sides }) => sides[id - 1]?.stayedUp === false && sides[2 - id]?.frozen);
       if (isDisconnected || blocksPeer || services.needsReset(id) || drbd.needsFence(id))
         storageFaults.set(id, now());
     }

@@ -9,8 +9,8 @@ export const SEQUENCES: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/coordinator/sparing.ts',
-        find: 'if (!lacksDaemon(node) || deps.isShuttingDown())',
-        replace: 'if (!lacksDaemon(node) || !deps.isShuttingDown())',
+        find: 'if (!isRunning(node) || deps.isShuttingDown())',
+        replace: 'if (!isRunning(node) || !deps.isShuttingDown())',
       },
     ],
     seeds: 0,
