@@ -1,6 +1,8 @@
 /** Finds the service that contains a libvirt guest. */
+
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from './model.ts';
 import { withDescendants } from './resources/order.ts';
+import { findService } from './services/find.ts';
 
 export interface KeptGuest {
   /** The service ID. */
@@ -21,15 +23,11 @@ export function guestsOf({ services }: Pick<ClusterConfig, 'services'>): Readonl
   return guests;
 }
 
-const byId = new WeakMap<ClusterConfig['services'], ReadonlyMap<string, ServiceConfig>>();
-
 export function serviceOfGuest(
   config: Pick<ClusterConfig, 'services'>,
   guest: string,
 ): ServiceConfig | undefined {
-  const services = byId.get(config.services) ?? new Map(config.services.map((one) => [one.id, one]));
-  byId.set(config.services, services);
-  return services.get(guestsOf(config).get(guest)?.service ?? '');
+  return findService(config.services, guestsOf(config).get(guest)?.service ?? '');
 }
 
 function findGuests(services: ClusterConfig['services']): ReadonlyMap<string, KeptGuest> {

@@ -13,6 +13,7 @@ import { mapTexts } from '#src/config/safe-text.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { checkAgents } from '#src/fencing/agents/check-agents.ts';
 import { type Clock, type Commands, type Files, type Millis, NO_LOG, pause } from '#src/host/ports.ts';
+import { mapInSlices } from '#src/host/time-slices.ts';
 import { hostObjections } from '#src/resources/node/host-objections.ts';
 import { createResourceRunner } from '#src/resources/node/resource-runner.ts';
 import { evaluate, type HostFinding, preventsStart } from './evaluate.ts';
@@ -93,7 +94,7 @@ async function checkAddresses(
     runDirectory,
     ...(unnoted && { unnoted }),
   });
-  for (const { service, resource, why } of await hostObjections(runner, before, services)) {
+  for (const { service, resource, why } of await hostObjections(ports.clock, runner, before, services)) {
     const place = addresses.get(resource.id);
     if (place !== undefined)
       problems.error(place, `${service}: ${why}`, undefined, { check: 'service-address' });
@@ -145,17 +146,24 @@ export function withoutRepeats(all: readonly HostFinding[]): readonly HostFindin
  * Selects the requirements to check, given the active services. An item that an earlier resource may provide is checked
  * only while its resource is new or changed, so that a typo is reported once and a working service never.
  */
-export function selectRequirements(
+export async function selectRequirements(
+  clock: Clock,
   { wanted, services }: HostQuestions,
   active: readonly ServiceConfig[],
   only?: string,
-): readonly Requirement[] {
-  const attributesOf = (all: readonly ServiceConfig[]): ReadonlyMap<string, string> =>
-    new Map(all.flatMap(startOrder).map(({ id, attributes }) => [id, JSON.stringify(attributes)]));
-  const [before, after] = [attributesOf(active), attributesOf(services)];
-  return wanted.filter(({ resource = '', mayBeProvided }) => {
+): Promise<readonly Requirement[]> {
+  const attributesOf = async (all: readonly ServiceConfig[]): Promise<ReadonlyMap<string, string>> => {
+    const found = new Map<string, string>();
+    await mapInSlices(clock, all, (service) => {
+      for (const { id, attributes } of startOrder(service)) found.set(id, JSON.stringify(attributes));
+    });
+    return found;
+  };
+  const [before, after] = [await attributesOf(active), await attributesOf(services)];
+  const isSelected = await mapInSlices(clock, wanted, ({ resource = '', mayBeProvided }) => {
     const isNew = before.get(resource) !== after.get(resource);
     if (only === undefined) return isNew || mayBeProvided !== true;
     return only === 'new' ? isNew : resource.startsWith(`${only}:`);
   });
+  return wanted.filter((_, index) => isSelected[index]);
 }

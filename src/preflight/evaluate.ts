@@ -1,6 +1,7 @@
 /** The list of host checks, and the evaluator that runs it for `picket check`, doctor, plans and the readiness. */
 
-import type { CommandOutcome, Commands } from '#src/host/ports.ts';
+import type { Clock, CommandOutcome, Commands } from '#src/host/ports.ts';
+import { mapInSlices } from '#src/host/time-slices.ts';
 import { accountFindings } from './accounts.ts';
 import { ANSWER_WITHIN, type AskPorts } from './ask-host.ts';
 import { drbdFindings } from './drbd/resource-check.ts';
@@ -76,9 +77,9 @@ const TIMED_OUT = {
   timedOut: true,
 } as const;
 
-/** Runs the checks concurrently. Never rejects. */
+/** Runs the checks concurrently. With a clock, they are started in slices. Never rejects. */
 export async function evaluate(
-  { commands }: AskPorts,
+  { commands, clock }: AskPorts & { readonly clock?: Clock },
   configured: readonly Requirement[],
   { checks = HOST_CHECKS, suggests = true } = {},
 ): Promise<readonly HostFinding[]> {
@@ -91,7 +92,7 @@ export async function evaluate(
     return outcome;
   };
   const all = [...configured, ...(await requirementsOfUnits({ commands: { run: runOnce } }, configured))];
-  const results = checks.map(async (check): Promise<readonly HostFinding[]> => {
+  const start = async (check: (typeof checks)[number]): Promise<readonly HostFinding[]> => {
     const own = all.filter(({ kind }) => check.kinds.includes(kind));
     const [first] = own;
     if (first === undefined) return [];
@@ -106,7 +107,8 @@ export async function evaluate(
       return { ...one, check, ...(requiredBy && { message: `${one.message} (required by ${requiredBy})` }) };
     });
     return timedOut ? [...found, { wanted: first, check, ...TIMED_OUT }] : found;
-  });
+  };
+  const results = clock === undefined ? checks.map(start) : await mapInSlices(clock, checks, start);
   return (await Promise.all(results)).flat();
 }
 

@@ -4,9 +4,11 @@
  * The service must consist of one guest and of storage that both nodes can use temporarily (replicated disks or shared
  * volumes). With two guests, one could migrate while the other stays behind.
  */
+
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
+import { findService } from '#src/config/services/find.ts';
 import { groupedDependencies } from './rules/dependents.ts';
 
 export type Migratable =
@@ -29,7 +31,7 @@ export function migratableAmong(
   registry: AgentRegistry,
 ): Migratable {
   const own = migratable(service, registry);
-  const find = (id: string): ServiceConfig | undefined => services.find((one) => one.id === id);
+  const find = (id: string): ServiceConfig | undefined => findService(services, id);
   const [needed] = own.can ? groupedDependencies({ find }, service) : [];
   return needed === undefined ? own : { can: false, why: `it depends on ${needed}, which must move first` };
 }

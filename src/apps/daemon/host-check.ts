@@ -40,7 +40,7 @@ export function createHostCheck(
   return async ({ text, name, only }, before) => {
     const questions = await readForHost({ text, name, node });
     if (!('wanted' in questions)) return questions.problems.map(withArea);
-    const wanted = selectRequirements(questions, before, only);
+    const wanted = await selectRequirements(ports.clock, questions, before, only);
     const selected = { ...questions, wanted, ...(only && { uses: [], services: [] }) };
     const found = await checkHost(selected, { ports, agents, runDirectory, before }, HOST_CHECK_MS);
     return only === undefined && questions.secrets.length > 0 ? [...found, ...(await ownFile())] : found;

@@ -20,6 +20,7 @@ import {
   CONFIG_RECORD,
   type ConfigRecord,
   configRecord,
+  pendingChange,
 } from '#src/cluster/ledger/config-record.ts';
 import { isServiceKey, serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Advice } from '#src/conditions/advise.ts';
@@ -406,7 +407,7 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
       return [condition('config.conflict', { since, end })];
     },
     heldBack: (service) => rollout.heldBack(service),
-    isChanging: (service) => record?.changing.some((change) => change.service === service) === true,
+    isChanging: (service) => pendingChange(record, service) !== undefined,
     cleared,
     notReady: (node) =>
       follows(node) ? undefined : `it is not using cluster.xml version ${record?.version} yet`,

@@ -11,6 +11,7 @@ import { picket } from '#src/conditions/picket.ts';
 import { configDelta, type ServiceDelta } from '#src/config/delta.ts';
 import type { ClusterConfig, ConfigProblem, NodeConfig } from '#src/config/model.ts';
 import { findingLines } from '#src/config/reading/report.ts';
+import { findService } from '#src/config/services/find.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -98,7 +99,7 @@ function startObstacles(
   next: ClusterConfig,
   checks: ReadonlyMap<NodeId, ConfigNodeCheck>,
 ): readonly string[] {
-  const service = next.services.find((one) => one.id === id);
+  const service = findService(next.services, id);
   if (service === undefined) return [];
   // Any resource but an address may provide the files of those that start after it. The files of unchanged resources
   // are visible on the owner, so the owner must always confirm the finding.

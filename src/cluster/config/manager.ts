@@ -28,6 +28,7 @@ import { nameOfNode } from '#src/config/node-names.ts';
 import { redactingAgents } from '#src/config/secrets/redacting-agents.ts';
 import { createRedactor, type Redactor } from '#src/config/secrets/redactor.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
+import { findService } from '#src/config/services/find.ts';
 import { sameMember } from '#src/membership/epoch.ts';
 import { committedLedger, lostAmong } from '#src/membership/ledger.ts';
 import { nodesWithout } from '#src/membership/peer-view.ts';
@@ -120,6 +121,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
       const registry = redactingAgents(agents, redactor);
       const host = { registry, ports, log, nodeName, clusterName: next.name, runDirectory };
       const found = await hostObjections(
+        clock,
         createResourceRunner(host),
         localConfig.config.services,
         next.services,
@@ -280,7 +282,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
       configCoordinator = undefined;
     },
     heldBack(id) {
-      const service = localConfig.config.services.find((one) => one.id === id);
+      const service = findService(localConfig.config.services, id);
       const record = configRecord(deps.membership().agreement.ledger);
       return service === undefined ? undefined : heldBy(service, record?.changing ?? []);
     },

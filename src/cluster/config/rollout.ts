@@ -6,9 +6,15 @@
 
 import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { type ChangingService, CONFIG_KEY, type ConfigRecord } from '#src/cluster/ledger/config-record.ts';
+import {
+  type ChangingService,
+  CONFIG_KEY,
+  type ConfigRecord,
+  pendingChange,
+} from '#src/cluster/ledger/config-record.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import { findService } from '#src/config/services/find.ts';
 import type { Cancel } from '#src/host/ports.ts';
 import { createSharedRuns } from '#src/host/queue.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -84,12 +90,9 @@ export function createRollout(deps: RolloutDeps): Rollout {
   let paused = false;
   let stopped = false;
   let timer: Cancel | undefined;
-  let known = byId(deps.config());
 
   function find(id: string): ServiceConfig | undefined {
-    const config = deps.config();
-    if (known.config !== config) known = byId(config);
-    return known.services.get(id);
+    return findService(deps.config().services, id);
   }
 
   function changing(): readonly ChangingService[] {
@@ -104,7 +107,8 @@ export function createRollout(deps: RolloutDeps): Rollout {
   ): Promise<void> {
     const record = deps.record();
     if (record === undefined) return;
-    const others = record.changing.filter(({ service }) => service !== id);
+    const at = record.changing.findIndex(({ service }) => service === id);
+    const others = at < 0 ? record.changing : record.changing.toSpliced(at, 1);
     const value: ConfigRecord = { ...record, changing: next === undefined ? others : [...others, next] };
     await deps.submit(
       new Map<string, unknown>(more === undefined ? [[CONFIG_KEY, value]] : [[CONFIG_KEY, value], more]),
@@ -114,10 +118,10 @@ export function createRollout(deps: RolloutDeps): Rollout {
   function heldBack(id: string): string | undefined {
     const service = find(id);
     if (service === undefined) return 'it is no longer in cluster.xml';
-    if (changing().some((change) => change.service === id && change.what === 'added'))
+    if (pendingChange(deps.record(), id)?.what === 'added')
       return 'it is new and is being probed on all nodes';
     // A resource is released only once all members have stored the release.
-    return heldBy(service, [...changing(), ...(deps.settled()?.changing ?? [])]);
+    return heldBy(service, changing()) ?? heldBy(service, deps.settled()?.changing ?? []);
   }
 
   function isBlocked(id: string): boolean {
@@ -125,7 +129,7 @@ export function createRollout(deps: RolloutDeps): Rollout {
   }
 
   async function gaveUp(id: string): Promise<void> {
-    const change = changing().find(({ service }) => service === id);
+    const change = pendingChange(deps.record(), id);
     if (change === undefined || change.stops.length === 0 || deps.lost().length > 0) return;
     if (deps.services().inDoubt(id)) return;
     await store(id, { ...change, stops: [] });
@@ -327,11 +331,4 @@ export function createRollout(deps: RolloutDeps): Rollout {
       timer?.();
     },
   };
-}
-
-function byId(config: ClusterConfig): {
-  readonly config: ClusterConfig;
-  readonly services: ReadonlyMap<string, ServiceConfig>;
-} {
-  return { config, services: new Map(config.services.map((service) => [service.id, service])) };
 }

@@ -1,6 +1,11 @@
 /** The waits that `picket status` shows for services that still run with an older configuration version. */
 
-import { type ChangingService, type ConfigRecord, configRecord } from '#src/cluster/ledger/config-record.ts';
+import {
+  type ChangingService,
+  type ConfigRecord,
+  configRecord,
+  pendingChange,
+} from '#src/cluster/ledger/config-record.ts';
 import { inMaintenance, isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { disableWhenClean, needsCleanup } from '#src/cluster/services/clean-up.ts';
@@ -10,6 +15,7 @@ import { picket } from '#src/conditions/picket.ts';
 import { toRun } from '#src/conditions/remedies.ts';
 import type { Condition, Ending } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { findService } from '#src/config/services/find.ts';
 import { lostAmong } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { canceledMove, canceledStop } from '#src/resources/rules/canceled-move.ts';
@@ -40,7 +46,7 @@ export function blockedChange(
   if (record === undefined || entry === undefined) return undefined;
   const cause = (canceledMove(entry)?.at ?? -1) >= record.at ? canceledStop(entry) : undefined;
   if (cause === undefined) return undefined;
-  const change = record.changing.find(({ service }) => service === id);
+  const change = pendingChange(record, id);
   if (change === undefined) return undefined;
   const force =
     change.what === 'removed' ? picket('disable', id, '--force') : picket('restart', id, '--force');
@@ -63,7 +69,7 @@ function endOf(
   if (what === 'added') return advise`all nodes have probed the service`;
   if (leave === true) return advise`its node has released it`;
   if (stops.length > 0) return advise`${stops.join(', ')} stopped`;
-  const config = services.find(({ id }) => id === service);
+  const config = findService(services, service);
   const held = config === undefined ? undefined : heldBy(config, changing);
   return advise`it is running with the new configuration${held === undefined ? '' : ` (${held})`}`;
 }

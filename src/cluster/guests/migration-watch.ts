@@ -16,6 +16,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig, NodeConfig, ResourceConfig } from '#src/config/model.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
+import { findService } from '#src/config/services/find.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -123,10 +124,12 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
   );
 
   function migrants(active: ClusterConfig, to: NodeId) {
-    const services = active.services.filter(
-      (one) => mayRunOn(one, active, self) && mayRunOn(one, active, to) && migratable(one, deps.agents).can,
-    );
-    return [...guestsOf(active).values()].filter(({ service }) => services.some(({ id }) => id === service));
+    return [...guestsOf(active).values()].filter(({ service }) => {
+      const one = findService(active.services, service);
+      return (
+        one && mayRunOn(one, active, self) && mayRunOn(one, active, to) && migratable(one, deps.agents).can
+      );
+    });
   }
 
   /** The last port is enough for a routine test, but a firewall may allow only the start of the range. */

@@ -45,8 +45,18 @@ export function configRecord(ledger: Ledger): ConfigRecord | undefined {
   return CONFIG_RECORD.read(ledger.get(CONFIG_KEY)?.value);
 }
 
+/** Cached, because placement queries every service and a record is immutable. */
+const indexes = new WeakMap<ConfigRecord, ReadonlyMap<string, ChangingService>>();
+
+export function pendingChange(record: ConfigRecord | undefined, id: string): ChangingService | undefined {
+  if (record === undefined) return undefined;
+  const index = indexes.get(record) ?? new Map(record.changing.map((change) => [change.service, change]));
+  indexes.set(record, index);
+  return index.get(id);
+}
+
 export function isChanging(ledger: Ledger, service: string): boolean {
-  return configRecord(ledger)?.changing.some((change) => change.service === service) === true;
+  return pendingChange(configRecord(ledger), service) !== undefined;
 }
 
 /**

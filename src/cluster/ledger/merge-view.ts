@@ -9,6 +9,7 @@ import { SILENT_LOSS } from '#src/conditions/legacy.ts';
 import { pairOf, partnerOf } from '#src/config/membership/pair.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { withDescendants } from '#src/config/resources/order.ts';
+import { findService } from '#src/config/services/find.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Acceptance, MergeInput } from '#src/membership/agreement.ts';
@@ -621,7 +622,7 @@ function applyReports(
     return proven ? [{ type: 'owner-fenced', node, why }] : [];
   });
   events.unshift(...gone, ...afterFailedStop(entry, reports, input, base));
-  const config = context.config.services.find((one) => one.id === service);
+  const config = findService(context.config.services, service);
   if (config === undefined) return entry;
   const maintenance = inMaintenance(base);
   const stepContext = { now: context.now, service: config, nodeName: context.nodeName, maintenance };

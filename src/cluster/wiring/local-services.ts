@@ -7,6 +7,7 @@ import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { nodesToUpgrade } from '#src/cluster/ledger/upgrade.ts';
 import { redactingAgents } from '#src/config/secrets/redacting-agents.ts';
+import { findService } from '#src/config/services/find.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';
 import { createLocalServices } from '#src/resources/node/local-services.ts';
@@ -87,7 +88,7 @@ export function wireLocalServices(
     ...hooks,
   });
   return withoutOthersInstances(local, (id) => {
-    const only = activeConfig().services.find((service) => service.id === id)?.only;
+    const only = findService(activeConfig().services, id)?.only;
     return only !== undefined && only !== self.id;
   });
 }

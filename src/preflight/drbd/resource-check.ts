@@ -86,9 +86,10 @@ async function keptFindings(
     ...(definitions === undefined ? [] : undefinedResources(names, definitions)),
     ...resourceComplaints(used, here, parseLinkUses(addresses)),
   ];
+  const byResource = Map.groupBy(ofResources, ({ resource }) => resource);
   return kept.flatMap((one, index) =>
     [
-      ...ofResources.flatMap(({ resource, complaint }) => (resource === one.name ? complaint : [])),
+      ...(byResource.get(one.name) ?? []).map(({ complaint }) => complaint),
       ...(index === 0 ? [...complaints, ...ofHost.flat()] : []),
     ].map((complaint) => ({ wanted: one, ...complaint })),
   );

@@ -1,6 +1,9 @@
 /** Detects conflicts between new services and this host, such as a service address that belongs to the host. */
+
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
+import type { Clock } from '#src/host/ports.ts';
+import { mapInSlices, startSlices } from '#src/host/time-slices.ts';
 import type { ResourceRunner } from './resource-runner.ts';
 
 export interface HostObjection {
@@ -14,21 +17,26 @@ const CONCURRENCY = 4;
 
 /** Skips resources that are unchanged from the active services in `before`, which may run here. Never rejects. */
 export async function hostObjections(
+  clock: Clock,
   runner: Pick<ResourceRunner, 'objection'>,
   before: readonly ServiceConfig[],
   next: readonly ServiceConfig[],
 ): Promise<readonly HostObjection[]> {
-  const known = new Set(before.flatMap(startOrder).map(identityOf));
-  const asked = next.flatMap((service) =>
+  const known = new Set((await mapInSlices(clock, before, (one) => startOrder(one).map(identityOf))).flat());
+  const changed = await mapInSlices(clock, next, (service) =>
     startOrder(service)
       .filter((resource) => !known.has(identityOf(resource)))
       .map((resource) => ({ service: service.id, resource })),
   );
+  const asked = changed.flat();
+  const nextSlice = startSlices(clock);
   const reasons: (string | undefined)[] = [];
   const left = asked.entries();
   const worker = async (): Promise<void> => {
-    for (const [index, { service, resource }] of left)
+    for (const [index, { service, resource }] of left) {
+      await nextSlice();
       reasons[index] = await runner.objection(service, resource);
+    }
   };
   await Promise.all(Array.from({ length: CONCURRENCY }, worker));
   return asked.flatMap((one, index) => {

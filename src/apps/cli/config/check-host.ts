@@ -42,7 +42,7 @@ export async function problemsHere(read: ReadText, files: Files, isOwn: boolean)
   const found = await checkHost(
     {
       ...questions,
-      wanted: self === undefined ? [] : selectRequirements(questions, active),
+      wanted: self === undefined ? [] : await selectRequirements(ports.clock, questions, active),
       // Without the daemon's journal, a service address on this host may simply mean that the service runs here.
       services: typeof journal === 'string' ? [] : questions.services,
     },

@@ -1,0 +1,11 @@
+/** Finds a service by its ID. */
+import type { ServiceConfig } from '../model.ts';
+
+/** Cached, because many callers query every service in turn and a configuration is immutable. */
+const indexes = new WeakMap<readonly ServiceConfig[], ReadonlyMap<string, ServiceConfig>>();
+
+export function findService(services: readonly ServiceConfig[], id: string): ServiceConfig | undefined {
+  const index = indexes.get(services) ?? new Map(services.map((service) => [service.id, service]));
+  indexes.set(services, index);
+  return index.get(id);
+}
