@@ -156,16 +156,17 @@ export function createGuests(parts: GuestParts): Guests {
     runOn(copy.of, node);
   }
 
-  /** The guard needs the source's libvirt for its proof. */
-  function guardHandover({ service, node: from }: Guest, to: number): void {
+  /** The guard needs the source's libvirt to resume the copy, or to destroy a stale one. */
+  function guardHandover({ service, resource, node: from }: Guest, to: number): void {
     const key = keyOf(service, to);
     const copy = copies.get(key);
     const attempt = (): void => {
-      if (!guards.has(key) || copies.get(key) !== copy || !left.has(keyOf(service, from))) return;
+      if (!guards.has(key) || copies.get(key) !== copy) return;
       const isStalled = [from, to].some((id) => host(id)?.paused === true);
       if (isStalled || !parts.reaches(from, to) || !parts.reaches(to, from))
         timeline.after(GUARD_MS, attempt);
-      else resume(service, to);
+      else if (left.has(keyOf(service, from))) resume(service, to);
+      else if (invariants.isActive(service, from, resource)) copies.delete(key);
     };
     timeline.after(GUARD_MS, attempt);
   }
@@ -210,8 +211,10 @@ export function createGuests(parts: GuestParts): Guests {
   function tear(job: Job): void {
     const { guest, manner } = job;
     if (manner !== 'torn' && !dice.chance(SPLIT_SWITCH)) leaveOrphan(job);
-    else if (manner !== 'post-copy') arrive(job, true);
-    else {
+    else if (manner !== 'post-copy') {
+      arrive(job, true);
+      if (job.paused) guardHandover(guest, job.to);
+    } else {
       parts.die(guest);
       copies.set(keyOf(guest.service, guest.node), {});
       arrive(job, false);

@@ -4,7 +4,8 @@
  *
  * - The guard uses the same proof as a probe of the source, whose libvirt must report `shut off (migrated)`. It queries
  *   the source only after the copy is complete, so that state cannot stem from an earlier migration.
- * - It exits if the source has kept the guest, because the copy is then stale.
+ * - It destroys the copy if the source has resumed the guest. That copy is stale, and a later migration from the source
+ *   would appear to prove it current. Under Xen it only exits, because a running source is no proof of that.
  * - It acts only while the handover note of its own migration is unchanged. picketd changes the note before it pauses or
  *   stops the guest, or reports it as stopped.
  */
@@ -17,12 +18,12 @@ import { routesTo } from './migrate-command.ts';
 import { migrationSettings } from './settings.ts';
 
 /**
- * The arguments are the guest, the path and the text of the note, the local URI, and the URIs of the source. The first
- * query of the source finds a guest that an operator has paused, which must stay paused.
+ * The arguments are the guest, the path and the text of the note, the local URI, whether a stale copy is destroyed, and the
+ * URIs of the source. The first query of the source finds a guest that an operator has paused, which must stay paused.
  */
 const SCRIPT = `
-guest=$1 path=$2 note=$3 here=$4
-shift 4
+guest=$1 path=$2 note=$3 here=$4 discards=$5
+shift 5
 call() { timeout 20 virsh --quiet --connect "$1" "$2" $3 --domain "$guest"; }
 awaited() { [ "$(cat "$path")" = "$note" ]; }
 settled() {
@@ -43,7 +44,8 @@ while sleep 1 && awaited; do
   for source; do
     case $(settled "$source") in
       'shut off (migrated)') sleep 1 && awaited && call "$here" resume && exit ;;
-      running* | 'shut off'*) exit ;;
+      running*) $discards && awaited && call "$here" destroy; exit ;;
+      'shut off'*) exit ;;
     esac
   done
 done`;
@@ -60,6 +62,7 @@ export async function awaitHandover(guest: Guest, source: MigrationTarget | unde
     handoverNotePath(operation),
     JSON.stringify(note),
     uri,
+    String(!driver.ownsGuests),
     ...routes.map((one) => one.uri),
   ];
   await operation.ports.commands

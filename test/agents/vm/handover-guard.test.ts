@@ -55,13 +55,12 @@ test('the guest is resumed once the source has destroyed its copy', async () => 
   expect(await changesOf(here, ['running (booted)', GONE])).toBe('resume here');
 });
 
+test('the copy is destroyed if the source has kept the guest, which may migrate elsewhere later', async () => {
+  expect(await changesOf([ARRIVED], ['running (booted)', 'running (unpaused)', GONE])).toBe('destroy here');
+});
+
 test.each([
   ['the copy is incomplete', ['paused (migrating)'], ['running (booted)', GONE]],
-  [
-    'the source has kept the guest, and migrates it later',
-    [ARRIVED],
-    ['running (booted)', 'running (unpaused)', GONE],
-  ],
   ['the guest was destroyed on the source', [ARRIVED], ['running (booted)', 'shut off (destroyed)']],
   ['the source has rebooted', [ARRIVED], ['running (booted)', 'shut off (unknown)']],
   ['the source is still paused', [ARRIVED], ['running (booted)', 'paused (migrating)']],

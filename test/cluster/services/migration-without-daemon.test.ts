@@ -120,3 +120,12 @@ test.each([
     expect([world.where(ID).length, world.host(nodes[side]).losses]).toEqual([1, 0]);
   },
 );
+
+test('a source without a daemon is not fenced for the stale copy of a torn migration', async () => {
+  const { world } = await started();
+  world.apply({ kind: 'behave', service: ID, node: 1, operation: 'migrate', manner: 'torn' });
+  await migrateUntil(world, 'copying');
+  LOSSES.killed(world, 1);
+  await world.run(120_000);
+  expect([world.where(ID), world.services.copiesOf(ID), powerLosses(world)]).toEqual([[1], [], [0, 0]]);
+});
