@@ -14,8 +14,8 @@ export interface LeaseGrantsDeps {
   readonly self: NodeId;
   readonly keys: ClusterKeys;
   readonly random: Random;
-  /** Until all nodes are upgraded, a keeper has only the witness's keys. */
-  readonly isUpgraded: () => boolean;
+  /** A keeper has only the witness's keys until its own daemon has seen that all nodes are upgraded. */
+  readonly hasPeerKeys: (keeper: NodeId) => boolean;
   /** Decides a request that is not a replay. */
   readonly grant: (keeper: Member) => boolean;
 }
@@ -23,27 +23,29 @@ export interface LeaseGrantsDeps {
 /** Returns false if the datagram is not from a keeper. */
 export type LeaseGrants = (packet: Uint8Array, reply: (packet: Uint8Array) => void) => boolean;
 
-export function createLeaseGrants({ keys, isUpgraded, ...deps }: LeaseGrantsDeps): LeaseGrants {
+export function createLeaseGrants({ keys, hasPeerKeys, ...deps }: LeaseGrantsDeps): LeaseGrants {
   const grantsWith = (voter: Voter): LeaseGrants =>
     answerKeepers(
       deps,
       createSealer(witnessKeys(keys, 'request', voter), deps.random),
       createSealer(witnessKeys(keys, 'answer', voter), deps.random),
+      (node) => voter === 'peer' || !hasPeerKeys(node),
     );
   const [peer, witness] = [grantsWith('peer'), grantsWith('witness')];
-  return (packet, reply) => peer(packet, reply) || (!isUpgraded() && witness(packet, reply));
+  return (packet, reply) => peer(packet, reply) || witness(packet, reply);
 }
 
 export function answerKeepers(
   { self, random, grant }: Pick<LeaseGrantsDeps, 'self' | 'random' | 'grant'>,
   requests: Pick<Sealer, 'open'>,
   answers: Pick<Sealer, 'seal'>,
+  mayUseKey: (keeper: NodeId) => boolean = () => true,
 ): LeaseGrants {
   const guard = createReplayGuard(random);
   return (packet, reply) => {
     const plain = requests.open(packet);
     const request = plain && decodeWitnessRequest(plain);
-    if (request === undefined) return false;
+    if (request === undefined || !mayUseKey(request.node)) return false;
     const { node, incarnation, sequence } = request;
     const isKnown = request.witness === guard.name();
     if (isKnown && guard.isReplayed(request)) return true;

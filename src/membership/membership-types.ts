@@ -75,8 +75,8 @@ export interface MembershipDelegate
   isRecordedAlive?(peer: Member): boolean;
   /** When this host's keeper last granted the peer a lease. */
   keeperGrantedAt?(peer: NodeId): Millis;
-  /** Whether no node runs the previous release. */
-  isUpgraded?(): boolean;
+  /** See LeaseGrantsDeps. */
+  hasPeerKeys?(keeper: NodeId): boolean;
   /** Whether echoes must be withheld from a peer. */
   unanswered?(peer: Member): boolean;
   /**

@@ -144,7 +144,7 @@ export class Membership {
           self: self.id,
           keys: this.#keys,
           random: ports.random,
-          isUpgraded: () => delegate.isUpgraded?.() !== false,
+          hasPeerKeys: (keeper) => delegate.hasPeerKeys?.(keeper) !== false,
           grant,
         });
         return this.#leaseGrants(packet, reply);

@@ -40,7 +40,7 @@ test('the keeper renews the lease only with a grant, and exits when the watchdog
   const { runDirectory, feeder, reset, first } = await fixture();
   const peer = { requests: 0, grants: false, last: new Uint8Array() };
   const grant = () => ++peer.requests > 0 && peer.grants;
-  const answer = createLeaseGrants({ self: 2, keys, random: createRandom(), grant, isUpgraded: () => true });
+  const answer = createLeaseGrants({ self: 2, keys, random: createRandom(), grant, hasPeerKeys: () => true });
   const socket = createSocket('udp4', (packet, from) => {
     peer.last = packet;
     answer(packet, (reply) => socket.send(reply, from.port, from.address));

@@ -1,5 +1,6 @@
 /** The one check for a half-upgraded cluster. Whatever a node of the previous release cannot support waits for it. */
-import { nodeRecord } from '#src/membership/ledger.ts';
+import { compareEpochs } from '#src/membership/epoch.ts';
+import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import { hasAbility, type PeerView } from '#src/membership/peer-view.ts';
 import type { Ledger, Member, NodeId } from '#src/membership/types.ts';
 
@@ -21,6 +22,20 @@ export function nodesToUpgrade({ self, config, ledger, peers }: UpgradeFacts): r
     return nodeRecord(ledger, id).incarnation !== undefined && !recorded(ledger).includes(id);
   };
   return config.nodes.filter(({ id }) => id !== self && isBehind(id)).map(({ name }) => name);
+}
+
+/** Whether the node's host may have been running without a daemon since before the last node was upgraded. */
+export function hasMissedUpgrade(
+  { config, ledger }: Pick<UpgradeFacts, 'config' | 'ledger'>,
+  node: NodeId,
+): boolean {
+  const { standing } = nodeRecord(ledger, node);
+  if (!['member', 'held', 'lost'].includes(standing)) return false;
+  const isRecorded = (id: NodeId): boolean =>
+    recorded(ledger).includes(id) || nodeRecord(ledger, id).incarnation === undefined;
+  if (!config.nodes.every(({ id }) => isRecorded(id))) return true;
+  const order = compareEpochs(ledger.get(nodeKey(node))?.stamp.epoch, ledger.get(UPGRADED_KEY)?.stamp.epoch);
+  return order < 0 || (order === 0 && standing !== 'member');
 }
 
 /** The record for a new view. */

@@ -23,6 +23,7 @@ import { guardGuests } from '#src/cluster/guests/guarded-agents.ts';
 import { createGuestManager } from '#src/cluster/guests/manager.ts';
 import { isSharedResourceWarning } from '#src/cluster/health/own-warnings.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
+import { hasMissedUpgrade } from '#src/cluster/ledger/upgrade.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { createPreview } from '#src/cluster/operations/rolling/preview.ts';
 import { createShutdownCommands } from '#src/cluster/operations/shutdown/commands.ts';
@@ -176,7 +177,8 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       unanswered: isUnanswered,
       grantsLease: (peer) => grantsLease(membership.agreement.ledger, peer, quorum.now().quorate),
       isRecordedAlive: (peer) => isRecordedAlive(membership.agreement.ledger, peer),
-      isUpgraded: () => quorum.isUpgraded(),
+      hasPeerKeys: (keeper) =>
+        quorum.isUpgraded() && !hasMissedUpgrade({ config: config(), ledger: context.ledger() }, keeper),
       recordedOff: (peer) => refutation.recordedOff(peer),
       heard: (heartbeat) => refutation.heard(heartbeat),
       barred: (peer, as) =>

@@ -2,27 +2,39 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { Membership } from '#src/membership/membership.ts';
+import type { PeerView } from '#src/membership/peer-view.ts';
 import { RECOMMENDED } from '#src/sim/pair/config.ts';
 import { createPair, type Pair } from '#src/sim/pair/pair.ts';
 import { places } from '#test/cluster/support/guests.ts';
 
+function asOlder({ heartbeat, ...peer }: PeerView): PeerView {
+  const abilities = heartbeat?.abilities?.filter((one) => one !== 'safe-defaults') ?? [];
+  return { ...peer, heartbeat: heartbeat && { ...heartbeat, abilities } };
+}
+
 /** Each node takes its peer for the previous release, and therefore has the defaults of that release itself. */
 async function halfUpgraded(): Promise<Pair & { upgrade(): Promise<void> }> {
-  const { peers } = Membership.prototype;
-  const older = vi.spyOn(Membership.prototype, 'peers').mockImplementation(function (this: Membership) {
-    return peers.call(this).map(({ heartbeat, ...peer }) => {
-      const abilities = heartbeat?.abilities?.filter((one) => one !== 'safe-defaults') ?? [];
-      return { ...peer, heartbeat: heartbeat && { ...heartbeat, abilities } };
-    });
-  });
-  onTestFinished(() => older.mockRestore());
+  const { peer, peers } = Membership.prototype;
+  const older = [
+    vi.spyOn(Membership.prototype, 'peers').mockImplementation(function (this: Membership) {
+      return peers.call(this).map(asOlder);
+    }),
+    vi.spyOn(Membership.prototype, 'peer').mockImplementation(function (this: Membership, id) {
+      const seen = peer.call(this, id);
+      return seen && asOlder(seen);
+    }),
+  ];
+  const restore = (): void => {
+    for (const spy of older) spy.mockRestore();
+  };
+  onTestFinished(restore);
   const pair = createPair(RECOMMENDED, 1);
   onTestFinished(() => pair.world.end());
   await pair.start();
   return {
     ...pair,
     async upgrade() {
-      older.mockRestore();
+      restore();
       pair.world.apply({ kind: 'restart-daemon', node: 2 });
       await pair.run(90_000);
     },
@@ -65,4 +77,15 @@ test.each([false, true])('upgraded: %s. The running daemon detects a crash early
   await pair.run(8_000);
   const peer = pair.world.host(1).daemon?.core.state.peers[0];
   expect(peer?.state).toBe(isUpgraded ? 'dead' : 'late');
+});
+
+test('a host whose daemon is down during the last upgrade keeps its guest', async () => {
+  const pair = await halfUpgraded();
+  const { world } = pair;
+  world.host(1).killDaemon();
+  await pair.run(30_000);
+  await pair.upgrade();
+  world.apply({ kind: 'restart-daemon', node: 2 });
+  await pair.run(60_000);
+  expect([places(world), world.hosts.map(({ losses }) => losses)]).toEqual(['1 2', [0, 0]]);
 });

@@ -35,7 +35,7 @@ function falseWitness(peer: number | undefined, offset: number): Server {
 }
 
 function daemon(isUpgraded: boolean): Server {
-  return createLeaseGrants({ self: 2, keys, random, grant: () => true, isUpgraded: () => isUpgraded });
+  return createLeaseGrants({ self: 2, keys, random, grant: () => true, hasPeerKeys: () => isUpgraded });
 }
 
 /** Runs the keeper of the first of three nodes. Its lease needs the grant of a peer, because the witness is spare. */
