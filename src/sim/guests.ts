@@ -112,6 +112,8 @@ const KEEPALIVE_MS = 1_000;
 const STALL_POLL_MS = 200;
 /** The time that the guard leaves to the daemons, and the interval of its attempts. */
 const GUARD_MS = 2_000;
+/** The time that the guard leaves to the daemons before it destroys a stale copy. */
+const DISCARD_MS = 20_000;
 /** The probability that a cut happens during the switchover, so that the source is unaware of a complete target. */
 const SPLIT_SWITCH = 0.5;
 
@@ -160,13 +162,15 @@ export function createGuests(parts: GuestParts): Guests {
   function guardHandover({ service, resource, node: from }: Guest, to: number): void {
     const key = keyOf(service, to);
     const copy = copies.get(key);
+    const isAwaited = (): boolean => guards.has(key) && copies.get(key) === copy;
     const attempt = (): void => {
-      if (!guards.has(key) || copies.get(key) !== copy) return;
+      if (!isAwaited()) return;
       const isStalled = [from, to].some((id) => host(id)?.paused === true);
       if (isStalled || !parts.reaches(from, to) || !parts.reaches(to, from))
         timeline.after(GUARD_MS, attempt);
       else if (left.has(keyOf(service, from))) resume(service, to);
-      else if (invariants.isActive(service, from, resource)) copies.delete(key);
+      else if (invariants.isActive(service, from, resource))
+        timeline.after(DISCARD_MS, () => void (isAwaited() && copies.delete(key)));
     };
     timeline.after(GUARD_MS, attempt);
   }

@@ -4,8 +4,8 @@
  *
  * - The guard uses the same proof as a probe of the source, whose libvirt must report `shut off (migrated)`. It queries
  *   the source only after the copy is complete, so that state cannot stem from an earlier migration.
- * - It destroys the copy if the source has resumed the guest. That copy is stale, and a later migration from the source
- *   would appear to prove it current. Under Xen it only exits, because a running source is no proof of that.
+ * - If the source has resumed the guest, the copy is stale, and a later migration would appear to prove it current. The
+ *   guard destroys it unless the daemons do so first. Under Xen it only exits, because the source may be halted.
  * - It acts only while the handover note of its own migration is unchanged. picketd changes the note before it pauses or
  *   stops the guest, or reports it as stopped.
  */
@@ -44,7 +44,7 @@ while sleep 1 && awaited; do
   for source; do
     case $(settled "$source") in
       'shut off (migrated)') sleep 1 && awaited && call "$here" resume && exit ;;
-      running*) $discards && awaited && call "$here" destroy; exit ;;
+      running*) $discards && sleep 20 && awaited && call "$here" destroy; exit ;;
       'shut off'*) exit ;;
     esac
   done
