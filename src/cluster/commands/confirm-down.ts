@@ -17,6 +17,7 @@ import { fenceKey, lastFenceFacts, repeatedFence } from '#src/cluster/ledger/rec
 import { advise } from '#src/conditions/advise.ts';
 import { confirmDown } from '#src/conditions/picket.ts';
 import { REPLACE_WITNESS, START_WITNESS } from '#src/conditions/remedies.ts';
+import { partnerOf } from '#src/config/membership/pair.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { readsOn } from '#src/fencing/power-state.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -159,10 +160,10 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
     );
   }
 
-  /** DRBD needs a newer proof if the fence is being repeated, or if a lone node has inherited it from its previous daemon. */
+  /** DRBD needs a newer proof if the fence is being repeated, or if its partner has inherited it from a previous daemon. */
   function needsNewProof({ id }: NodeConfig): boolean {
     if (repeatedFence(deps.membership().agreement.ledger, id) !== undefined) return true;
-    return deps.config().nodes.length === 2 && deps.fenceTimes.of(id) === -Infinity;
+    return partnerOf(deps.config().nodes, deps.self)?.id === id && deps.fenceTimes.of(id) === -Infinity;
   }
 
   function aliveObjection(node: NodeConfig): CommandResult | undefined {

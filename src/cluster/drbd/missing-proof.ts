@@ -6,6 +6,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { partnerOf } from '#src/config/membership/pair.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
@@ -26,8 +27,8 @@ export function missingProofWaits({
   needsProof,
 }: MissingProofDeps): readonly Condition[] {
   const { ledger, activeView } = membership().agreement;
-  const [peer, third] = config().nodes.filter(({ id }) => id !== self.id);
-  if (peer === undefined || third !== undefined || activeView === undefined) return [];
+  const peer = partnerOf(config().nodes, self.id);
+  if (peer === undefined || activeView === undefined) return [];
   if (!['fenced', 'left'].includes(nodeRecord(ledger, peer.id).standing)) return [];
   const refused = known().flatMap(({ name, service, replica }) => {
     const entry = serviceEntry(ledger, service);

@@ -184,6 +184,23 @@ test.each([1, 2])('a DRBD pair without a witness survives node %i after its thir
   expect(world.host(3 - node).losses).toBe(0);
 });
 
+test('a restarted daemon offers and accepts a new confirmation for DRBD next to a third host', async () => {
+  const world = await started(initial(3, { drbd: true }));
+  const service = 'service:g2';
+  world.apply({ kind: 'operator', node: 1, verb: 'disable', service });
+  await world.run(10_000);
+  pullCords(world, 2);
+  await world.run(60_000);
+  world.apply({ kind: 'restart-daemon', node: 1 });
+  await world.run(40_000);
+  world.apply({ kind: 'operator', node: 1, verb: 'enable', service });
+  await world.run(60_000);
+  const printed = statusOf(world, 1).conditions?.flatMap(({ steps }) => steps.map(commandLine));
+  expect(printed).toContain('picket confirm-down node2');
+  await confirm(world, 1, 2);
+  await untilOn(world, 1);
+});
+
 describe('a change of the votes', () => {
   async function withoutVoter(): Promise<World> {
     const world = await started(THREE, VOTE_RULES);
