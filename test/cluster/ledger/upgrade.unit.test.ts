@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest';
-import { nodesToUpgrade, UPGRADED_KEY, upgradedNodes } from '#src/cluster/ledger/upgrade.ts';
+import {
+  hasMissedUpgrade,
+  nodesToUpgrade,
+  UPGRADED_KEY,
+  upgradedNodes,
+} from '#src/cluster/ledger/upgrade.ts';
 import { upgradeRefusal } from '#src/conditions/upgrade.ts';
 import { nodeKey } from '#src/membership/ledger.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
@@ -35,6 +40,19 @@ test.each([
 test('a new view judges its members again, and remembers the absent nodes', () => {
   const members = [1, 2].map((id) => ({ id, incarnation }));
   expect(upgradedNodes(ledgerWith([2, 3]), members, (id) => id === 1)).toEqual([1, 3]);
+});
+
+test.each([
+  ['a member of the view that completed the upgrade', 'member', 1, false],
+  ['a node that was lost in that view', 'lost', 1, true],
+  ['a node that was lost later', 'lost', 2, false],
+  ['a fenced node', 'fenced', 1, false],
+])('whether %s has missed the upgrade', (_, standing, number, expected) => {
+  const key = nodeKey(2);
+  const value = { standing, incarnation, since: 1, why: '' };
+  const record = { key, value, stamp: { ...stamp, epoch: { ...stamp.epoch, number } } };
+  const ledger = new Map(ledgerWith([1, 2])).set(key, record);
+  expect(hasMissedUpgrade({ config, ledger }, 2)).toBe(expected);
 });
 
 test('the refusal names the nodes to upgrade', () => {
