@@ -228,7 +228,7 @@ const TABLE = {
     forward: 'confirm-down',
     summary: 'Confirm that a lost node is powered off',
     description:
-      'For a fence that cannot succeed. If the node is still running, its services run twice and corrupt their data.',
+      'For a fence that cannot succeed. If the node is still running, its services run twice and corrupt their data. Without quorum, the node must also stay disconnected from power until it can rejoin.',
     request: commands.confirmDownFields,
     reply: commandReply,
   }),
