@@ -17,6 +17,9 @@ export function tooLong(bytes: number): string | undefined {
   return `the file is ${size} MiB; the limit for cluster.xml is ${LONGEST_CONFIG / MIB} MiB`;
 }
 
+/** A change stores all of its new services in one batch, and a larger batch would delay the heartbeats. */
+export const MOST_ADDED_SERVICES = 500;
+
 /** Defaults and references repeat a value in many services, and each copy between threads or nodes spells it out. */
 const LONGEST_EXPANSION = 64 * MIB;
 const ENTRY_BYTES = 8;

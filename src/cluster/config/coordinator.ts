@@ -27,7 +27,8 @@ import type { Advice } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { inState } from '#src/conditions/format.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { TOO_LONG_HINT, tooLong } from '#src/config/size.ts';
+import { findService } from '#src/config/services/find.ts';
+import { MOST_ADDED_SERVICES, TOO_LONG_HINT, tooLong } from '#src/config/size.ts';
 import { type Cancel, type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 import { mayRunOn, newEntry } from '#src/resources/rules/service-record.ts';
@@ -162,6 +163,14 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     }
     if (version < record.version)
       return result('INVAL', `config_version ${version} is too low: ${active}; ${UNCHANGED}. ${RENUMBER}`);
+    const added = next.config.services.filter(
+      ({ id }) => !findService(localConfig.config.services, id),
+    ).length;
+    if (added > MOST_ADDED_SERVICES)
+      return result(
+        'INVAL',
+        `this change adds ${added} services, and the limit is ${MOST_ADDED_SERVICES}; ${UNCHANGED}. Add them in several changes`,
+      );
     const behind = localConfig.behind();
     return behind === undefined ? undefined : result('AGAIN', `${behind}; ${UNCHANGED}`);
   }

@@ -8,6 +8,7 @@ import { disklessDependent } from '#src/cluster/fencing/host-rank.ts';
 import type { ClusterPrerequisites } from '#src/cluster/health/cluster-prerequisites.ts';
 import { copyRecordOf } from '#src/cluster/ledger/drbd-records.ts';
 import type { NetworkState } from '#src/cluster/ledger/health-records.ts';
+import { currentTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { peerGrace } from '#src/config/membership/peer-grace.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
@@ -24,7 +25,7 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
 export interface SparingDeps extends Pick<NodeContext, 'clock' | 'config' | 'log' | 'ledger' | 'nodeName'> {
   readonly view: View;
-  readonly membership: Pick<Membership, 'lacksDaemon' | 'keeperBoot' | 'isHeldUnwritable'>;
+  readonly membership: Pick<Membership, 'peer' | 'lacksDaemon' | 'keeperBoot' | 'isHeldUnwritable'>;
   readonly lost: () => readonly NodeId[];
   readonly services: Pick<ServiceController, 'index' | 'entry' | 'ranks'>;
   readonly unready: ClusterPrerequisites['unready'];
@@ -148,8 +149,11 @@ export function createSparing(deps: SparingDeps): (node: NodeId) => string | und
     if (!isRunning(node) || deps.isShuttingDown()) return undefined;
     const name = deps.nodeName(node);
     const dependent = disklessDependent({ config: config(), ledger: deps.ledger(), view }, node);
-    // A closed port is weaker evidence than a keeper, and other services than guests restart quickly.
     const hasKeeper = membership.keeperBoot(node) !== undefined;
+    // A watchdog that no process feeds has reset its host, so a closed port then shows that Picket was stopped there.
+    const isSilent = (membership.peer(node)?.silentFor ?? Infinity) > config().heartbeat.initdead;
+    if (!hasKeeper && isSilent && currentTerms(deps.ledger(), node)?.armed === true) return undefined;
+    // A closed port is weaker evidence than a keeper, and other services than guests restart quickly.
     if (!hasKeeper && dependent === undefined && !services.index.on(node).some(deps.isGuest))
       return undefined;
     // A start does not justify a fence that would leave another service without its data.

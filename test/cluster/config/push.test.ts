@@ -45,6 +45,14 @@ describe('a push', () => {
     expect(statusOf(world, 1).configDigest).toBe(statusOf(world, 2).configDigest);
   });
 
+  test('is refused if it adds more services than the limit', async () => {
+    const world = await runningCluster(PLAN);
+    const added = Array.from({ length: 501 }, (_, index) => svc(`s${index}`, res(`r${index}`)));
+    const result = await push(world, 2, nextVersion(world.config, 2, [...world.config.services, ...added]));
+    expect(result).toMatchObject({ ok: false, message: expect.stringContaining('adds 501 services') });
+    expect(statusOf(world, 1).services).toHaveLength(2);
+  });
+
   test('creates the record of a new service with the version, ignoring older records of that name', async () => {
     const world = await runningCluster(PLAN);
     const { web, db } = oldServices(world.config);
