@@ -45,5 +45,10 @@ export function findLost(input: LostInput): readonly NodeId[] {
 export function isProvenDown(record: NodeRecord, member: Member): boolean {
   const isDown = record.standing === 'fenced' || record.standing === 'left';
   const { incarnation } = member;
+  // The node departed in a later boot, so an earlier boot has ended with all its daemons, including unrecorded ones.
+  const isEarlierBoot =
+    record.incarnation?.boot !== incarnation.boot &&
+    record.predecessors?.some(({ boot }) => boot === incarnation.boot) === true;
+  if (record.standing === 'left' && isEarlierBoot) return true;
   return isDown && (sameIncarnation(record.incarnation, incarnation) || succeeds(record, incarnation));
 }

@@ -77,3 +77,21 @@ test('only a fence or a departure is a proof', () => {
   const standings = ['never', 'member', 'held', 'lost', 'fenced', 'left'] as const;
   expect(standings.filter((one) => isProvenDown(nodeEntry(one), member(1)))).toEqual(['fenced', 'left']);
 });
+
+test.each([
+  { boot: 'earlier', isDown: true },
+  { boot: 'departed', isDown: false },
+  { boot: 'unknown', isDown: false },
+])('a departure proves an unrecorded daemon of the $boot boot down: $isDown', ({ boot, isDown }) => {
+  const record = {
+    standing: 'left',
+    incarnation: { boot: 'departed', count: 5 },
+    predecessors: [
+      { boot: 'earlier', count: 1 },
+      { boot: 'departed', count: 4 },
+    ],
+    since: 0,
+    why: 'left the cluster cleanly',
+  } as const;
+  expect(isProvenDown(record, { id: 2, incarnation: { boot, count: 9 } })).toBe(isDown);
+});
