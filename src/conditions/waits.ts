@@ -359,15 +359,8 @@ export const WAITS = {
     area: 'storage',
     meaning: "DRBD is connected, but neither the peer's daemon nor the witness responds.",
     title: ({ node }) => `neither picketd on ${node} nor the witness responds`,
-    render: ({
-      node,
-      migrating,
-      choice,
-    }: Named<'node'> & { migrating: readonly string[]; choice: Advice }) => ({
-      cause: [
-        `DRBD is still connected to ${node}`,
-        ...migrating.map((service) => `${service} may be paused, because its migration cannot complete`),
-      ].join('; '),
+    render: ({ node, choice }: Named<'node'> & { choice: Advice }) => ({
+      cause: `DRBD is still connected to ${node}`,
       ends: [
         advise`the witness responds, or picketd is started on ${node}: ${startDaemon(node)}`,
         manual(

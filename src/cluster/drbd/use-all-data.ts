@@ -29,7 +29,6 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { KnownPrerequisite } from '#src/resources/node/local-types.ts';
-import { isMigrating } from '#src/resources/rules/migrating.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import { isMissing, isPeerMissing } from './copy-rules.ts';
 import type { CopyTracker } from './copy-tracker.ts';
@@ -190,14 +189,11 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
   function waits(): readonly Condition[] {
     const running = unmanagedPeer();
     if (running !== undefined) {
-      const migrating = config().services.flatMap(({ id }) =>
-        isMigrating(serviceEntry(ledger(), id)) ? id : [],
-      );
       const silentFor = Math.min(
         membership().peer(running.id)?.silentFor ?? Infinity,
         clock.now() - startedAt,
       );
-      const facts = { node: running.name, migrating, since: Math.round(clock.wall() - silentFor) };
+      const facts = { node: running.name, since: Math.round(clock.wall() - silentFor) };
       return [condition('drbd.peer-unmanaged', { ...facts, choice: confirmation(deps.waiver().missing()) })];
     }
     const isWanted = (resource: string): boolean => entriesOf(resource).some((entry) => !needsEnable(entry));

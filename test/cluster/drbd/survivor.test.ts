@@ -284,8 +284,8 @@ test.each(['started', 'unplugged'])(
     pair.lan.set('witness', 'down');
     world.apply({ kind: 'kill-daemon', node: 1, restart: false });
     await run(30_000);
-    expect(places(pair)).toBe(' 2');
-    for (const text of ['service:guest1 may be paused', 'systemctl start picket', COMMAND])
+    expect(places(pair)).toBe('2 2');
+    for (const text of ['systemctl start picket', COMMAND])
       expect(shown(pair, 'drbd.peer-unmanaged')).toContain(text);
     if (remedy === 'started') {
       const early = world.host(2).daemon?.drbd.useAllData({ node: 'node2', who: 'root', confirmDown: true });
