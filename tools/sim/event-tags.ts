@@ -124,7 +124,6 @@ export const EVENT_TAGS: Readonly<Record<string, Tags>> = {
     stays: /(\S+) stays/,
     frozen: /frozen/,
     'node-lost': /was lost/,
-    quorum: /quorum/,
     'same-boot': /did not reboot/,
     'only-copy': /only up-to-date/,
   },
