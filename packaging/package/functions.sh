@@ -168,7 +168,7 @@ say_next() {
   fi
 }
 
-# An older daemon cannot read a newer ledger format. It would fail to start, and its host would be fenced.
+# An older daemon cannot read a newer ledger format. It would fail to start, and its host could be fenced.
 # $1 is the format that the version being installed can read.
 check_format() {
   { read -r title format _ </var/lib/picket/ledger; } 2>/dev/null || return 0

@@ -117,7 +117,7 @@ export const WARNINGS = {
     meaning: 'The host or its daemon stalled within the last hour.',
     title: ({ node }) => `${node} stalled and has recovered`,
     render: ({ node, ms, deadtime }: Named<'node'> & { ms: Millis; deadtime: Millis }) => ({
-      cause: `the host or its daemon was unresponsive for ${took(ms)}; a node is fenced after ${took(deadtime)} (deadtime)`,
+      cause: `the host or its daemon was unresponsive for ${took(ms)}; a node can be fenced after ${took(deadtime)} (deadtime)`,
       remedies: [
         advise`if this happens again, check ${node} for high load or swapping, and review deadtime with: ${picket('status', '--timing')}`,
       ],

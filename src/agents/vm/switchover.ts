@@ -26,7 +26,7 @@
  *   service therefore changes its owner, and DRBD is demoted, no earlier than without this proof.
  * - With post-copy, the target already runs, and refuses the resume.
  * - Xen has no such process, and a cluster in which the source must resume the target has no use for the proof. There,
- *   and whenever a part of the proof is missing, the guest stays paused until a probe reports the handover.
+ *   and whenever a part of the proof is missing, the guest stays paused until a probe or handover-guard.ts finds the handover.
  */
 import { type Cancel, type Files, type Millis, pause, readTextOrEmpty } from '#src/host/ports.ts';
 import { LIFECYCLE, subscribe } from '#src/libvirt/domain-events.ts';

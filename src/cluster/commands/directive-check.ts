@@ -11,8 +11,7 @@ const STARTS: ReadonlySet<ServiceVerb> = new Set<ServiceVerb>(['enable', 'restar
 
 /**
  * Refuses a command that a shutdown, maintenance, a cluster lock, the lack of quorum or a spared node forbids.
- * Moves and restarts are treated
- * as starts, because they would stop a service that could not be started again.
+ * Moves and restarts are treated as starts, because they would stop a service that could not be started again.
  */
 export function directiveObjection(
   {

@@ -147,7 +147,7 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
     const { calls } = negotiation;
     negotiation.isBusy = true;
     const limit = PROBE_DEADTIMES * config().heartbeat.deadtime;
-    // A node whose state disk hangs is about to be fenced, and the peer then needs its copies.
+    // A node whose state disk hangs may have to be fenced, and the peer then needs its copies.
     const probe = isNewLoss ? waitAtMost(clock, limit, deps.probeStateDisk(), deps.cancel) : undefined;
     await pause(clock, isNewLoss ? settlingTime(calls) : REPEAT_MS, deps.cancel);
     if ([...calls.keys()].some(({ note }) => deps.isConfigured(note.resource))) await probe;

@@ -383,7 +383,7 @@ function isLost(id: NodeId, input: Merge, context: MergeContext, base: Ledger): 
   if (!mayBeHeld(id)) return true;
   if (input.startUp) return !holdsAtStartUp(input, context, base);
   if (context.held(id)) return false;
-  // Only a member or a fence can complete an operation. A migrating guest would otherwise stay paused on its target.
+  // Only a member or a fence can complete an operation. See coordinator/sparing.ts for when that fence begins.
   const isBusy = context.config.services.some((service) => {
     const entry = serviceEntry(base, service.id);
     return entry !== undefined && isOnItsWay(entry) && mayRunOn(entry).includes(id);

@@ -61,7 +61,7 @@ export const HEARTBEAT = element(
     ),
     deadtime: may(
       time(100, HOUR),
-      'The time without a heartbeat on any link after which a node is declared dead and is fenced.',
+      'The time without a heartbeat on any link after which a node is declared dead.',
       '10s',
     ),
     initdead: may(
@@ -86,7 +86,7 @@ export const HEARTBEAT = element(
     ),
     udpport: may(
       integer(1, 65_535),
-      'The UDP port for heartbeats, and the TCP port for sessions between the daemons.',
+      'The UDP port for heartbeats, and the TCP port for sessions. Watchdog leases also use the next UDP port.',
       String(DEFAULT_PORT),
     ),
     auth: may(PATH, 'The path of the key file.', DEFAULT_AUTH),
@@ -117,7 +117,7 @@ export const CMAN = element(
     ),
     no_quorum_grace: may(
       time(0, HOUR),
-      'How long a node that has lost quorum leaves its services unchanged. It does so for as long as a majority of the hosts responds.',
+      'How long a node leaves its services unchanged after it has lost both quorum and contact with a majority of the hosts.',
       'deadtime',
     ),
     no_quorum_policy: may(

@@ -80,7 +80,7 @@ function holdObjection({ restartHold, deadtime, warntime, fastDeath }: Heartbeat
   const patience = Math.max(restartHold, fastDeath ? warntime : deadtime);
   if (patience >= RESTART_MS) return undefined;
   return (
-    `a node would be fenced if its daemon took more than ${formatDuration(patience)} to restart. ` +
+    `a node could be fenced if its daemon took more than ${formatDuration(patience)} to restart. ` +
     `Use a restart_hold of at least ${formatDuration(RESTART_MS)} in both versions, or ${WHILE_STOPPED}`
   );
 }
