@@ -13,7 +13,7 @@ export function checkFenceDelay(
   problems: Problems,
 ): void {
   const { fenceDelay } = fencing;
-  if (fenceDelay === 'auto' || fenceDaemon === undefined || !quorum.twoNode || nodes.length !== 2) return;
+  if (fenceDelay === 'auto' || fenceDaemon === undefined || !quorum.twoNode) return;
   const { least, auto } = safeDelays(
     {
       skew: 2 * heartbeat.keepalive,
