@@ -128,7 +128,8 @@ test('the watchdog is no longer fed if a service fails to stop after quorum is l
   await n1.statusWhere('the service runs', ({ services }) => services[0]?.state === 'started');
   expect((await n1.status()).services[0]?.owner).toBe('n1');
   await cluster.feedings(2);
-  n2.signal('SIGKILL');
+  // A host that reported a closed port would still count toward a majority.
+  n2.signal('SIGSTOP');
   const starving = await n1.event('watchdog.starving');
   expect(starving.message).toMatch(/^the watchdog will reset this node in [\d.]+ s: /);
   const before = await cluster.fed();
@@ -138,4 +139,5 @@ test('the watchdog is no longer fed if a service fails to stop after quorum is l
   await until('the second stop', async () => ((await stops()) > 1 ? true : undefined));
   expect(await cluster.fed()).toBe(before);
   expect(before).not.toContain('V');
+  n2.signal('SIGKILL');
 });

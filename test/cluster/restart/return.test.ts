@@ -168,17 +168,16 @@ test('a full disk on one node does not interrupt any service', async () => {
   );
 });
 
-test('one node of three starts nothing without quorum, even after confirm-down', async () => {
+test('one node of three starts its services only once both other nodes are confirmed down', async () => {
   const world = createWorld(1, { ...TWO, nodes: 3 });
   world.host(1).powerOn();
   await world.until('it is up', () => world.host(1).daemon !== undefined);
-  for (const node of ['node2', 'node3']) {
-    await confirmDown(world, 1, node);
-  }
-  await world.until('it has a view', () => statusOf(world, 1).view !== null);
+  await confirmDown(world, 1, 'node2');
   await world.run(20_000);
-  expect(statusOf(world, 1).view).toMatchObject({ quorate: false, mayStart: false, reason: '1 of 3 votes' });
   expect(world.services.starts).toEqual([]);
+  await confirmDown(world, 1, 'node3');
+  await world.until('a service starts', () => world.services.starts.length > 0);
+  expect(statusOf(world, 1).view).toMatchObject({ quorate: true, mayStart: true });
 });
 
 test('a service whose state is unknown on one node is not started elsewhere until that is resolved', async () => {
