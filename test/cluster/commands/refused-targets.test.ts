@@ -47,6 +47,7 @@ async function relocate(
       directives: { maintenance: none, lock: none },
       shutdown: { current: none },
       quorum: () => ({ quorate: true }),
+      spared: none,
       annotate: (one: CommandResult) => one,
     },
     config: () => config,

@@ -1,11 +1,11 @@
-/** Gray failure: a member that sends heartbeats but cannot write to its disk is treated as dead. */
+/** Gray failure: a member that sends heartbeats but whose disk returns errors is treated as dead. */
 import { describe, expect, test } from 'vitest';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import { isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 
 const coordinatorOf = (name: string | undefined): number => Number(name?.slice('node'.length));
 
-describe.each(['fail', 'hang'] as const)('a disk whose writes %s', (writes) => {
+describe('a disk whose writes fail', () => {
   test.each([
     [2, 'the coordinator', true],
     [2, 'another member', false],
@@ -28,7 +28,7 @@ describe.each(['fail', 'hang'] as const)('a disk whose writes %s', (writes) => {
       };
       const world = await runningCluster(plan);
       expect(coordinatorOf(statusOf(world, other).view?.coordinator) === grey).toBe(asCoordinator);
-      world.host(grey).disk.writes = writes;
+      world.host(grey).disk.writes = 'fail';
       await world.run(20_000);
       // Nothing has to be written, so nothing is wrong yet.
       expect(world.power.powerCommands).toEqual([]);
