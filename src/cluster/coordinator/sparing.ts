@@ -128,7 +128,9 @@ export function createSparing(deps: SparingDeps): (node: NodeId) => string | und
     const unusable = services.index.on(node).flatMap((service) => {
       const copies = members.map((id) => deps.unready(id, service));
       // A node that has just joined has not brought up its devices yet.
-      return copies.flatMap(({ start, copy }) => (start === undefined ? [] : (copy?.fault ?? 'disconnected')));
+      return copies.flatMap(({ start, copy }) =>
+        start === undefined ? [] : (copy?.fault ?? 'disconnected'),
+      );
     });
     const mayConnect = unusable.includes('disconnected');
     const isOverdue = hasLasted(`copies ${node}`, mayConnect, peerGrace(config().heartbeat.deadtime));
