@@ -12,6 +12,7 @@ import { currentTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { peerGrace } from '#src/config/membership/peer-grace.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { mayRunOn as isAllowedOn } from '#src/config/services/may-run.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -126,6 +127,7 @@ export function createSparing(deps: SparingDeps): (node: NodeId) => string | und
   /** Whether a member's copy of one of the node's disks is being updated, or may connect soon, as after a boot. */
   function awaitsCopies(node: NodeId): boolean {
     const unusable = services.index.on(node).flatMap((service) => {
+      if (!startOrder(service).some(({ type }) => type === 'drbd')) return [];
       const copies = members.map((id) => deps.unready(id, service));
       // A node that has just joined has not brought up its devices yet.
       return copies.flatMap(({ start, copy }) =>
