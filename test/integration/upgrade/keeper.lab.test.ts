@@ -10,9 +10,7 @@ const WRITES = 100;
 test.skipIf(missing)(
   'the new keeper holds its lease with the grants of the peer, and then of its keeper',
   async () => {
-    const { hosts, lab, upgrade } = await releasedPair((xml) =>
-      xml.replace('<watchdog', '$& timeout="5s" lease="8s"'),
-    );
+    const { hosts, lab, upgrade } = await releasedPair({ hasLease: true });
     const keeper = async () => (await lab.exec('n1', ['pgrep', '-x', 'picket-keeper'])).stdout;
     await expect.poll(keeper, WITHIN).not.toBe('');
     const released = await keeper();

@@ -17,15 +17,17 @@ async function install(lab: Lab, node: string, installation: string): Promise<vo
   await rename(`${homeOf(lab, node)}.new`, homeOf(lab, node));
 }
 
-/** `edit` changes the cluster.xml of `picket init`. The hosts are destroyed at the end of the test. */
-export async function releasedPair(edit = (xml: string) => xml) {
+/** Without a lease in cluster.xml, 0.3.0 sets the watchdog to 10 s. The hosts are destroyed at the end of the test. */
+export async function releasedPair({ hasLease = false } = {}) {
+  const watchdog = hasLease ? '<watchdog timeout="5s" lease="8s"' : '<watchdog';
   const hosts = await createGuestHosts(
     { db: { home: 'n1' } },
     {
-      hardware: bmcsFor({ witness: true }),
+      hardware: { ...bmcsFor({ witness: true }), chipsetWatchdogMs: hasLease ? 5_000 : 10_000 },
       async configure(lab, services) {
         await initialize(lab, { witness: true, services });
-        await writeFile(clusterFile(lab), edit(await readFile(clusterFile(lab), 'utf8')));
+        const xml = await readFile(clusterFile(lab), 'utf8');
+        await writeFile(clusterFile(lab), xml.replace('<watchdog', watchdog));
         await bootWitness(lab);
         installReleased(`${lab.shared}/released`, '2bf7addc');
         for (const node of lab.nodes) await install(lab, node, `${lab.shared}/released`);
