@@ -3,7 +3,7 @@
  * no view, but it and its peers keep their services while they acknowledge each other.
  */
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { isSpared } from '#src/cluster/ledger/records.ts';
+import { isSpared, lastFenceFacts } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { configuredRules, currentTerms } from '#src/cluster/ledger/watchdog-terms.ts';
@@ -40,6 +40,13 @@ export function whyPeerDepends(deps: Deps & Pick<NodeContext, 'nodeName'>): stri
   if (spared !== undefined)
     return `${spared.name} has no daemon, and its watchdog would reset it without this node; start Picket there, or fence it`;
   if (usableView === undefined) return undefined;
+  // A drain waits for a held peer, but not for a lost one whose fence is postponed to let it rejoin.
+  const returning = staying.find(({ id, heartbeat }) => {
+    if (heartbeat?.unwritable === true || nodeRecord(agreement.ledger, id).standing !== 'lost') return false;
+    return isSpared(agreement.ledger, id) || lastFenceFacts(agreement.ledger, id)?.record.state === 'waiting';
+  });
+  if (returning !== undefined)
+    return `${deps.nodeName(returning.id)} is rejoining the cluster, and cannot take over services yet`;
   const votes = votesOf(config);
   const dependent = staying.find(({ id, heartbeat }) => {
     const canWrite = heartbeat?.unwritable !== true;
