@@ -118,7 +118,8 @@ test('self-fencing nodes do not become a pair without a witness', () => {
 test('written votes follow the nodes, and a written policy stays', () => {
   const cman = '<cman two_node="1" expected_votes="1" no_quorum_policy="stop"/>';
   const more = added(FILE.replace('<clusternodes>', `${cman}$&`));
-  expect(good(more).quorum).toMatchObject({ twoNode: false, expectedVotes: 3 });
+  expect(good(more).quorum).toMatchObject({ twoNode: true, expectedVotes: 2 });
+  expect(good(added(more, D)).quorum).toMatchObject({ twoNode: false, expectedVotes: 4 });
   expect(good(removed(more, 'c')).quorum).toMatchObject({ twoNode: true, noQuorumPolicy: 'stop' });
 });
 
@@ -151,7 +152,7 @@ test.each([
   { witness: '10.0.0.9', drbd: true, three: '110', four: '1100' },
   { witness: '10.0.0.9', drbd: false, three: '110', four: '1111' },
   { witness: undefined, drbd: true, three: '110', four: '1100' },
-  { witness: undefined, drbd: false, three: '111', four: '1111' },
+  { witness: undefined, drbd: false, three: '110', four: '1111' },
 ])('the votes of a growing pair (witness $witness, DRBD $drbd)', ({ witness, drbd, three, four }) => {
   const plain = initialized(2, witness, false);
   const pair = drbd ? withDrbd(plain) : plain;

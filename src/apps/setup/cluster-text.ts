@@ -56,7 +56,8 @@ export function clusterText(answers: ClusterAnswers): string {
   const devices = fenceDeviceElements(nodes);
   const shape = { nodes: nodes.length, hasWitness: witness !== undefined, hasSelfFencing: watchdog };
   const quorum = deriveQuorum(shape);
-  const hasVote = (index: number): boolean => index < 2 || !staysPair(shape, false);
+  // Without a witness, three new nodes need neither a fence race nor a ping target if all of them vote.
+  const hasVote = (index: number): boolean => index < 2 || witness === undefined || !staysPair(shape, false);
   const children: readonly XmlText[] = [
     heartbeat,
     ...(witness === undefined ? [] : [one('witness', { address: witness })]),

@@ -8,7 +8,7 @@ import { type Edit, type EditedText, editCluster, insertionAfter, removal } from
 import type { ElementPlace } from '#src/config/xml/places.ts';
 import type { Problem } from './answers.ts';
 import { nameOf, withoutVote } from './edit-nodes.ts';
-import { elementsAt, quorumEdits } from './edit-quorum.ts';
+import { elementsAt, hasSelfMethod, quorumEdits } from './edit-quorum.ts';
 
 const METHODS = 'clusternodes/clusternode/fence/method';
 
@@ -61,8 +61,9 @@ export function removeWitness(
   config: ClusterConfig,
   router: string | undefined,
 ): EditedText | Problem {
-  // The other nodes of a pair replace the witness's vote, so that self-fencing keeps its majority.
-  const promoted = pairOf(config.nodes).length > 0 ? withoutVote(config.nodes) : [];
+  // The other nodes of a pair replace the witness's vote if self-fencing needs a majority.
+  const isPromoted = pairOf(config.nodes).length > 0 && config.nodes.some(hasSelfMethod);
+  const promoted = isPromoted ? withoutVote(config.nodes) : [];
   const change = { hasWitness: false, ...(promoted.length > 0 && { voters: config.nodes.length }) };
   return edit(text, (body, find, places) =>
     find('witness').flatMap((witness) => [

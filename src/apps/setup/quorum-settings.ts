@@ -29,7 +29,8 @@ export interface QuorumSettings {
  * whereas either node of a pair can continue alone. Four nodes survive that too, but DRBD limits each guest to two of them.
  */
 export function staysPair({ nodes, hasWitness, hasSelfFencing }: ClusterShape, usesDrbd: boolean): boolean {
-  if (!hasWitness) return nodes > 2 && usesDrbd && hasSelfFencing !== true;
+  // Self-fencing requires a majority, which two voters have only with a witness.
+  if (!hasWitness && hasSelfFencing === true) return false;
   return nodes === 3 || (nodes > 3 && usesDrbd);
 }
 

@@ -65,7 +65,7 @@ test.skipIf(missing)(
     const before = await work();
     const add = `picket node add ${lab.address('n3', 'lan0')}`;
     const output = await interrupted(`${add} --bmc ${lab.bmcAddress('n3')} ${LOGIN}`);
-    expect(output).toMatch(/^\+ +<clusternode name="n3" nodeid="3">$/m);
+    expect(output).toMatch(/^\+ +<clusternode name="n3" nodeid="3" votes="0">$/m);
     expect(output).toMatch(/exit 130.*run the same command again/s);
     await warning(3, 'picket node add');
     await run(
