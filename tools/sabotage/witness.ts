@@ -33,6 +33,22 @@ export const WITNESS: readonly Sabotage[] = [
     scenario: 'survivor-waives-the-witness',
   },
   {
+    name: 'quorum-without-a-vote',
+    what: 'A node without a vote has quorum on its own under the two-node rule.',
+    rules: ['S3', 'L2'],
+    patches: [{ file: 'membership/quorum.ts', find: 'quorate: present > 0,', replace: 'quorate: members.length > 0,' }],
+    seeds: 0,
+    scenario: 'isolated-node-without-a-vote',
+  },
+  {
+    name: 'waiver-for-any-minority',
+    what: 'After a waiver, each of the remaining nodes has quorum on its own.',
+    rules: ['S3', 'L2'],
+    patches: [{ file: 'cluster/ledger/witness-role.ts', find: 'sufficient: [survivors]', replace: 'sufficient: survivors.map((id) => [id])' }],
+    seeds: 0,
+    scenario: 'survivors-of-a-waiver-split',
+  },
+  {
     name: 'trusts-its-copy-after-any-vote',
     what: 'A rebooted node uses its DRBD copy although the witness has voted for the peer in the meantime.',
     rules: ['S6'],
