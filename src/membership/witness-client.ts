@@ -51,6 +51,8 @@ export interface WitnessState {
   readonly holders: readonly NodeId[];
   /** The view of those nodes. */
   readonly holderEpoch: Epoch | undefined;
+  /** The last view with the vote for each node that has ever held it, according to the same response. */
+  readonly lastVotes: readonly FormerHolder[];
   /** See WitnessAnswer. Undefined while the witness is unreachable. */
   readonly diskFault: string | undefined;
   /** The reason for the last refusal, or empty. */
@@ -132,6 +134,7 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
   let diskFault: string | undefined;
   let holders: readonly NodeId[] = [];
   let holderEpoch: Epoch | undefined;
+  let lastVotes: readonly FormerHolder[] = [];
   let expiry: Cancel = () => {};
   let timer: Cancel = () => {};
   let stopped = false;
@@ -219,8 +222,9 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     }
     holders = answer.holder?.members ?? [];
     holderEpoch = answer.holder?.epoch;
-    // If this node is the proposer, it may only have requested the vote for that epoch, which is then still unused.
     const holder = answer.holder?.epoch;
+    lastVotes = holder ? [...answer.former, ...holders.map((node) => ({ node, epoch: holder }))] : [];
+    // If this node is the proposer, it may only have requested the vote for that epoch, which is then still unused.
     const isOwn = holder?.proposer === self.id && sameIncarnation(holder.incarnation, self.incarnation);
     if (holder !== undefined && !isOwn) deps.sawEpoch(holder.number);
     witness = answer.witness;
@@ -323,6 +327,7 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
         grant: grant && { epoch: grant.epoch, since: grant.since },
         holders,
         holderEpoch,
+        lastVotes,
         diskFault: isReachable() ? diskFault : undefined,
         why: refusal?.why ?? '',
       };

@@ -9,6 +9,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type FenceFacts, fenceFacts, lastFenceFacts, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { votesIn } from '#src/cluster/ledger/witness-role.ts';
 import { isStorageMethod } from '#src/config/fencing/storage-agents.ts';
+import { partnerOf } from '#src/config/membership/pair.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { isSharedDrbd } from '#src/config/resources/shared-storage.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -54,7 +55,7 @@ export function createRefutation(deps: RefutationDeps): Refutation {
   const { self, config, membership, fenceTimes, containment } = deps;
   const ledger = (): Ledger => committedLedger(membership().agreement);
   const isPair = (): boolean => votesIn(config(), ledger(), self.incarnation.boot).twoNode;
-  /** Unlike `isPair`, this includes two nodes that depend on a witness. */
+  /** Unlike `isPair`, this includes two nodes that depend on a witness. A node without a vote counts, because it relays records. */
   const hasOnePeer = (): boolean => config().nodes.length === 2;
   const mayFence = (): boolean => membership().agreement.isCoordinator && deps.mayAct();
   let isProbed = false;
@@ -77,6 +78,14 @@ export function createRefutation(deps: RefutationDeps): Refutation {
     if (!hasAbility(membership().peer(peer), 'contains-itself')) return false;
     const others = config().nodes.flatMap(({ id }) => (id === self.id || id === peer ? [] : id));
     const withProof = others.filter((id) => nodeRecord(ledger(), id).standing === 'member');
+    // The other voter cannot have stored a departure of this node if it was lost from a common view, and nothing relayed it.
+    const fence = lastFenceInBoot(ledger(), peer, nodeRecord(ledger(), peer).incarnation?.boot)?.record;
+    if (
+      withProof.length === 0 &&
+      partnerOf(config().nodes, self.id)?.id === peer &&
+      fence?.lookFirst === false
+    )
+      return true;
     return (
       others.map(heartbeatOf).some((heard) => heard !== undefined && heard.state !== 'joining') &&
       withProof

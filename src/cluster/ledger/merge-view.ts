@@ -183,11 +183,11 @@ function mayHaveForgotten({ acceptances }: MergeInput, config: ClusterConfig): b
  * members first, but a fence by timeout does not reset a node that runs nothing. Old proofs are then void.
  *
  * Another view keeps the vote for two deadtimes, so there was none if the proposer had quorum more recently. A view without
- * quorum voids the proofs immediately, because only its coordinator is certain to detect the lack of quorum. Of two nodes,
- * the remaining one is always the coordinator, so it keeps a departure until the witness can confirm it.
+ * quorum voids the proofs immediately, because only its coordinator is certain to detect the lack of quorum. A voter of a
+ * pair that is alone has no other members, so it keeps its peer's departure until the witness can confirm it.
  */
 function mayHaveBeenReplaced(
-  { members, acceptances }: MergeInput,
+  { members, acceptances, epoch }: MergeInput,
   { config, mayFence, idleFor }: MergeContext,
 ): boolean {
   if (mayFence && idleFor < 2 * config.heartbeat.deadtime) return false;
@@ -195,7 +195,8 @@ function mayHaveBeenReplaced(
   const missing = config.nodes.flatMap(({ id }) => (present.includes(id) ? [] : id));
   const hasLeft = (id: NodeId): boolean =>
     acceptances.every(({ ledger }) => nodeRecord(ledger, id).standing === 'left');
-  if (!mayFence && config.nodes.length === 2 && missing.every(hasLeft)) return false;
+  const partner = members.length === 1 ? partnerOf(config.nodes, epoch.proposer) : undefined;
+  if (!mayFence && partner !== undefined && hasLeft(partner.id)) return false;
   const isContested = [present, missing].every((side) => judgeQuorum(votesOf(config), side, true).quorate);
   const hasProof = acceptances.some(({ ledger }) =>
     missing.some((id) => ['left', 'fenced'].includes(nodeRecord(ledger, id).standing)),

@@ -11,6 +11,7 @@ import { mayFollowBlackout } from '#src/cluster/ledger/power-intent.ts';
 import { votesOn, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { partnerOf } from '#src/config/membership/pair.ts';
 import { hasSpareWitness } from '#src/config/membership/quorum.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Clock, Datagrams, Millis, Random } from '#src/host/ports.ts';
@@ -176,13 +177,21 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
 
   /**
    * While these members were away, a node without a vote may have replaced one of them. The new pair would neither fence
-   * nor admit a removed node, so the vote must not give it quorum. That change requires a vote for a view without it.
+   * nor admit a removed node, so the vote must not give it quorum. That change requires a vote for a view with the
+   * successor and without the removed node. A view of the other voter alone cannot have made it.
    */
   function isUseful(members: readonly NodeId[]): boolean {
     if (!count(members, true).quorate) return false;
     if (deps.config().nodes.every((node) => node.votes > 0) || count(members, false).quorate) return true;
-    const { reachable = false, holders = [] } = client?.state ?? {};
-    return reachable && (holders.length === 0 || holders.some((id) => members.includes(id)));
+    if (client?.state.reachable !== true) return false;
+    const { lastVotes } = client.state;
+    const own = lastVotes.filter(({ node }) => members.includes(node));
+    // A witness that has forgotten these members may have forgotten the successor too.
+    const isHarmless = (node: NodeId): boolean =>
+      own.length > 0 && partnerOf(deps.config().nodes, node) !== undefined;
+    return lastVotes.every(
+      ({ node, epoch }) => isHarmless(node) || own.some((one) => compareEpochs(one.epoch, epoch) >= 0),
+    );
   }
 
   function lacksWitness(): boolean {

@@ -165,6 +165,48 @@ describe('a pair with a witness and a third host', () => {
     expect(statusOf(world, 1).nodes.map(({ standing }) => standing)).toEqual(['member', 'lost', 'lost']);
   });
 
+  /** The BMCs keep their power, and only node 2 boots again. */
+  async function afterFailuresOf(...nodes: readonly number[]): Promise<World> {
+    const world = await started(THREE);
+    for (const node of nodes) {
+      world.apply({ kind: 'device', node, mode: 'drops-on', ms: 3_600_000 });
+      world.apply({ kind: 'power-off', node });
+      await world.run(40_000);
+    }
+    world.apply({ kind: 'power-on', node: 2 });
+    return world;
+  }
+
+  test('lets a voter take over alone although it missed the last view of its peer', async () => {
+    const world = await afterFailuresOf(3, 2, 1);
+    await world.until('all guests run', () => places(world).every((place) => place === '2'), 600_000);
+  });
+
+  test('offers a confirmation to a voter that the third host may have replaced', async () => {
+    const world = await afterFailuresOf(2, 3, 1);
+    await world.run(90_000);
+    expect([statusOf(world, 2).view, codes(world, 2)?.includes('quorum.waivable')]).toEqual([null, true]);
+    for (const node of [1, 3]) await confirm(world, 2, node);
+    await untilOn(world, 2);
+  });
+
+  test('does not fence a voter that has left after an outage of a required witness', async () => {
+    const world = await started(THREE.replace('<witness ', '<witness optional="no" '));
+    for (const node of [3, 2]) {
+      world.apply({ kind: 'leave', node });
+      await world.run(30_000);
+    }
+    for (const service of world.config.services)
+      world.apply({ kind: 'operator', node: 1, verb: 'disable', service: service.id });
+    await world.run(10_000);
+    world.apply({ kind: 'witness', up: false });
+    await world.run(50_000);
+    world.apply({ kind: 'witness', up: true });
+    await world.run(30_000);
+    expect(statusOf(world, 1).nodes.map(({ standing }) => standing)).toEqual(['member', 'left', 'left']);
+    expect(world.power.powerCommands).toEqual([]);
+  });
+
   test('hands the coordination back to a voter', async () => {
     const world = await started(THREE);
     for (const node of [1, 2]) world.apply({ kind: 'reset', node });
@@ -174,14 +216,40 @@ describe('a pair with a witness and a third host', () => {
   });
 });
 
-test.each([1, 2])('a DRBD pair without a witness survives node %i after its third host', async (node) => {
-  const pair = initial(2, { witness: false, drbd: true, self: false });
-  const world = await started(textOf(addNode(pair, configOf(pair), answers(3, false))));
+test.each([
+  { node: 1, drbd: true },
+  { node: 2, drbd: true },
+  { node: 1, drbd: false },
+])(
+  'a pair without a witness survives node $node after its third host (DRBD: $drbd)',
+  async ({ node, drbd }) => {
+    const pair = initial(2, { witness: false, drbd, self: false });
+    const world = await started(textOf(addNode(pair, configOf(pair), answers(3, false))));
+    world.apply({ kind: 'leave', node: 3 });
+    await world.run(20_000);
+    world.apply({ kind: 'pause', node, ms: 3_600_000 });
+    await untilOn(world, 3 - node);
+    expect(world.host(3 - node).losses).toBe(0);
+  },
+);
+
+test('a pair whose third host has left reunites after a false fence and a real one', async () => {
+  const pair = initial(2, { witness: false, self: false });
+  // The fence device lies, so the guest runs twice.
+  const world = await started(textOf(addNode(pair, configOf(pair), answers(3, false))), ['S1', 'S2']);
   world.apply({ kind: 'leave', node: 3 });
   await world.run(20_000);
-  world.apply({ kind: 'pause', node, ms: 3_600_000 });
-  await untilOn(world, 3 - node);
-  expect(world.host(3 - node).losses).toBe(0);
+  world.power.setMode(1, 'fails');
+  world.power.setMode(2, 'lies');
+  world.network.cut(1, 2);
+  await world.run(60_000);
+  world.power.setMode(1, 'ok');
+  await world.until('node 1 is fenced', () => statusOf(world, 2).nodes[0]?.standing === 'fenced', 200_000);
+  world.power.setMode(2, 'ok');
+  world.network.heal();
+  world.apply({ kind: 'power-on', node: 1 });
+  await world.until('node 1 rejoins', () => statusOf(world, 2).view?.members.length === 2, 120_000);
+  expect([places(world), world.host(2).losses]).toEqual([['2', '2'], 0]);
 });
 
 test('a restarted daemon offers and accepts a new confirmation for DRBD next to a third host', async () => {
@@ -235,6 +303,29 @@ describe('a change of the votes', () => {
     world.apply({ kind: 'witness', up: false });
     await world.run(10_000);
     expect(await changeTo(world, withoutNode2, 1)).toContain('cannot pass on its vote');
+  });
+
+  test('does not remove a voter before the witness has voted for its successor', async () => {
+    const world = await started(THREE, VOTE_RULES);
+    world.apply({ kind: 'leave', node: 3 });
+    await world.run(30_000);
+    pullCords(world, 2);
+    await untilOn(world, 1);
+    await world.run(10_000);
+    world.apply({ kind: 'witness', up: false });
+    world.host(3).startDaemon();
+    await world.until('node 3 rejoins', () => statusOf(world, 1).view?.members.length === 2);
+    expect(await changeTo(world, withoutNode2, 1, 1)).toContain('cannot pass on its vote');
+  });
+
+  test('keeps the pair when the witness of nodes without self-fencing is removed', async () => {
+    const three = initial(3, { self: false });
+    const world = await started(three, VOTE_RULES);
+    expect(await changeTo(world, textOf(removeWitness(three, configOf(three), undefined)), 1)).toBe('done');
+    world.apply({ kind: 'leave', node: 3 });
+    await world.run(30_000);
+    world.apply({ kind: 'pause', node: 1, ms: 3_600_000 });
+    await untilOn(world, 2);
   });
 
   test('gives only one side quorum if the nodes split while they count differently', async () => {

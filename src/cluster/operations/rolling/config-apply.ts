@@ -91,11 +91,15 @@ export async function applyStep(
   const present = deps.membership().agreement.activeView?.members.map(({ id }) => id) ?? [];
   // Once a daemon counts the new votes, finishing the change is the quickest way back to quorum.
   if (changesNodes && restarts.length === members.length) {
+    // The witness excludes a removed voter only if it has voted for the successor. See isUseful in quorum/watch.ts.
+    const isRecorded =
+      !isReweighted(current.config.nodes, next.config.nodes) ||
+      members.every(({ name }) => deps.witness()?.holders.includes(name));
     const objection = nodeChangeObjection(
       current.config,
       next.config,
       present,
-      reachesWitness(deps, members),
+      isRecorded && reachesWitness(deps, members),
       members.flatMap(({ id, ignoresSpareWitness }) => (ignoresSpareWitness === true ? [] : id)),
     );
     if (objection !== undefined)
