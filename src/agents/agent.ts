@@ -380,7 +380,7 @@ export interface MonitorResult {
   readonly unresponsive?: true;
   /** With `not-running`: the guest has powered itself off, and must stay off. */
   readonly poweredOff?: true;
-  /** With `not-running`: the resource left this host by a migration. */
+  /** The resource left this host by a migration. With `unknown`, its destination is not verified. */
   readonly migrated?: true;
   /** With `not-running`: proof that the resource has not run here since the target of its migration received it. */
   readonly handover?: Handover;

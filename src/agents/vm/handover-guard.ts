@@ -2,35 +2,36 @@
  * Resumes a guest that has arrived on this host if the daemons have not done so, because one of them is down or hung.
  * libvirt completes a migration without them, so the guard is a separate process that outlives picketd.
  *
- * - The guard uses the same proof as a probe of the source, whose libvirt must report `shut off (migrated)`. It queries
- *   the source only after the copy is complete, so that state cannot stem from an earlier migration.
- * - If the source has resumed the guest, the copy is stale, and a later migration would appear to prove it current. The
- *   guard destroys it unless the daemons do so first. Under Xen it only exits, because the source may be halted.
+ * - The guard uses the same proof as a probe of the source (arrival.ts). The source's libvirt must report
+ *   `shut off (migrated)`, with the same statistics as the migration that delivered the copy.
+ * - Xen has no statistics, so the guard exits there if it loses contact with the source after the copy has arrived.
+ * - If the source has resumed the guest, the copy is stale. The guard destroys it unless the daemons do so first.
  * - It acts only while the handover note of its own migration is unchanged. picketd changes the note before it pauses or
  *   stops the guest, or reports it as stopped.
  */
-import { errorMessage } from '#src/host/ports.ts';
 import { VIRSH_ENVIRONMENT } from '#src/libvirt/virsh.ts';
 import type { MigrationTarget } from '../agent.ts';
+import { IDENTIFYING, LAST_MIGRATION } from './arrival.ts';
 import type { Guest } from './guest.ts';
 import { handoverNotePath, writeHandoverNote } from './handover-note.ts';
 import { routesTo } from './migrate-command.ts';
 import { migrationSettings } from './settings.ts';
 
 /**
- * The arguments are the guest, the path and the text of the note, the local URI, whether a stale copy is destroyed, and the
+ * The arguments are the guest, the path and the text of the note, the local URI, whether libvirt has statistics, and the
  * URIs of the source. The first query of the source finds a guest that an operator has paused, which must stay paused.
  */
 const SCRIPT = `
-guest=$1 path=$2 note=$3 here=$4 discards=$5
+guest=$1 path=$2 note=$3 here=$4 statistics=$5
 shift 5
 call() { timeout 20 virsh --quiet --connect "$1" "$2" $3 --domain "$guest"; }
 awaited() { [ "$(cat "$path")" = "$note" ]; }
 settled() {
   job=$(call "$1" domjobinfo)
-  case $?:$job in 124:* | *ounded*) return ;; esac
-  call "$1" domstate --reason
+  case $?:$job in 124:*) ;; *ounded*) echo busy ;; *) call "$1" domstate --reason ;; esac
 }
+identity() { call "$1" domjobinfo '${LAST_MIGRATION.join(' ')}' | grep -E '${IDENTIFYING.source}'; }
+current() { ! $statistics || { received=$(identity "$here") && [ "$received" = "$(identity "$1")" ]; }; }
 for source; do
   state=$(call "$source" domstate --reason) && break
 done
@@ -41,16 +42,20 @@ while sleep 1 && awaited; do
     paused*) ;;
     *) continue ;;
   esac
+  responded=false
   for source; do
     case $(settled "$source") in
-      'shut off (migrated)') sleep 1 && awaited && call "$here" resume && exit ;;
-      running*) $discards && sleep 20 && awaited && call "$here" destroy; exit ;;
+      '') continue ;;
+      'shut off (migrated)') current "$source" && sleep 1 && awaited && call "$here" resume && exit ;;
+      running*) sleep 20 && awaited && call "$here" destroy; exit ;;
       'shut off'*) exit ;;
     esac
+    responded=true
   done
+  $statistics || $responded || exit
 done`;
 
-/** Writes the target's handover note. A guard that cannot start does not prevent the migration. */
+/** Writes the target's handover note. Rejects with HostError if the guard cannot start, which refuses the migration. */
 export async function awaitHandover(guest: Guest, source: MigrationTarget | undefined): Promise<void> {
   const { operation, driver, name, uri } = guest;
   const note = { role: 'target', guard: operation.ports.clock.wall() } as const;
@@ -62,18 +67,14 @@ export async function awaitHandover(guest: Guest, source: MigrationTarget | unde
     handoverNotePath(operation),
     JSON.stringify(note),
     uri,
-    String(!driver.ownsGuests),
+    String(driver.reportsProgress),
     ...routes.map((one) => one.uri),
   ];
-  await operation.ports.commands
-    .launch({
-      // The next daemon would terminate a process with the operation's mark (src/resources/node/process-marks.ts).
-      file: '/usr/bin/env',
-      args: ['-u', 'PICKET_OPERATION', 'sh', '-c', SCRIPT, 'picket-handover', ...args],
-      env: VIRSH_ENVIRONMENT,
-      log: '/dev/null',
-    })
-    .catch((error: unknown) =>
-      operation.log.warn({ reason: errorMessage(error) }, 'cannot start the guard of the migration'),
-    );
+  await operation.ports.commands.launch({
+    // The next daemon would terminate a process with the operation's mark (src/resources/node/process-marks.ts).
+    file: '/usr/bin/env',
+    args: ['-u', 'PICKET_OPERATION', 'sh', '-c', SCRIPT, 'picket-handover', ...args],
+    env: VIRSH_ENVIRONMENT,
+    log: '/dev/null',
+  });
 }

@@ -166,21 +166,6 @@ export async function resumeOnTarget(guest: Guest, target: MigrationTarget): Pro
   return `the guest is paused on ${target.nodeName}, where libvirt does not respond: ${why}`;
 }
 
-/** Queries the target's libvirt in place of its daemon. Returns undefined if the guest runs there. */
-export async function whyNotOnTarget(guest: Guest, target: MigrationTarget): Promise<string | undefined> {
-  const { driver, operation, name } = guest;
-  const settings = migrationSettings(operation.resource.attributes, driver);
-  for (const { uri } of routesTo(target, settings, driver)) {
-    const limit = Math.min(QUERY_MS, guest.left() / 3);
-    const answer = await callVirsh(operation, uri, ['domstate', '--reason', name], limit);
-    if (answer.kind === 'silent') continue;
-    const state = answer.kind === 'done' ? answer.state : undefined;
-    if (state !== undefined && kindOf(state) === 'running') return undefined;
-    return `the guest is ${state === undefined ? 'missing' : stateText(state)} on ${target.nodeName}`;
-  }
-  return `the guest has left for ${target.nodeName}, where libvirt does not respond`;
-}
-
 /**
  * Destroys the paused copy that a failed migration left on the target. This is needed while any member runs an older
  * release, because the target would report that copy as a running guest. The guest must be on this host, and no

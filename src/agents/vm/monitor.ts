@@ -4,6 +4,7 @@ import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { isJobLockTimeout } from '#src/libvirt/refusal.ts';
 import { xenDomain } from '#src/libvirt/xl.ts';
 import type { MonitorResult } from '../agent.ts';
+import { findArrival } from './arrival.ts';
 import { mayBeFrozen } from './backup.ts';
 import { busyWith } from './busy.ts';
 import { type GuestState, judgeOperatorStop, judgeState, kindOf, stateText } from './domain-state.ts';
@@ -12,7 +13,7 @@ import { type FullDisks, hasIoError } from './full-disk.ts';
 import { type Guest, isHere, type Observation } from './guest.ts';
 import { dismissGuard, readHandoverNote, removeHandoverNote } from './handover-note.ts';
 import { livenessCheck } from './liveness-check.ts';
-import { discardOnTarget, resumeOnTarget, whyNotOnTarget } from './migrate.ts';
+import { discardOnTarget, resumeOnTarget } from './migrate.ts';
 import { findQemu } from './qemu-process.ts';
 import { guestSettings } from './settings.ts';
 import { clearStalePause } from './stale-pause.ts';
@@ -72,24 +73,34 @@ async function checkInside(guest: Guest): Promise<MonitorResult | undefined> {
 }
 
 /**
- * If the guest left this host by a successful migration, adds proof of that (`handover`) to the result. A guest that is
+ * If the guest left this host by Picket's own migration, adds proof of that (`handover`) to the result. A guest that is
  * off for any other reason gets no proof, because it may have run here after the target received its copy.
  */
 async function withHandover(guest: Guest, result: MonitorResult): Promise<MonitorResult> {
   const { coordinatorResumes, leftFor } = guest.operation;
   const note = await readHandoverNote(guest.operation);
-  const source = note?.role === 'source' ? note : undefined;
-  if (!result.migrated && !source?.gone) return result;
-  if (source !== undefined && coordinatorResumes) {
-    const isUnobserved = leftFor?.isAbsent === true && source.guest === 'running';
-    const why = isUnobserved ? await whyNotOnTarget(guest, leftFor) : undefined;
-    return why === undefined ? { ...result, handover: source.guest } : { status: 'unknown', reason: why };
+  if (note?.role !== 'source' || (!note.gone && (!result.migrated || leftFor === undefined))) return result;
+  const isUnobserved = leftFor?.isAbsent === true && coordinatorResumes && note.guest === 'running';
+  if (leftFor !== undefined && (isUnobserved || !note.gone)) {
+    const arrival = await findArrival(guest, leftFor);
+    // A target that has died must not prevent the recovery of the guest.
+    if (arrival === undefined && leftFor.isAbsent)
+      return undecided(`the guest has left for ${leftFor.nodeName}, where libvirt does not respond`);
+    if (!note.gone && arrival?.isCurrent !== true) {
+      const reason = `the guest has migrated, but its arrival on ${leftFor.nodeName} cannot be verified`;
+      return { ...undecided(reason), migrated: true };
+    }
+    const state = arrival?.state;
+    if (isUnobserved && (state === undefined || kindOf(state) !== 'running'))
+      return undecided(`the guest is ${state ? stateText(state) : 'missing'} on ${leftFor.nodeName}`);
   }
-  // Older releases write no note. With them, a guest arrives paused only under Xen, and it was running before,
-  // because Xen cannot migrate a paused guest.
-  const isWaiting = source === undefined ? guest.driver.ownsGuests : source.guest === 'running';
-  const why = isWaiting && leftFor !== undefined ? await resumeOnTarget(guest, leftFor) : undefined;
-  return why === undefined ? result : { status: 'unknown', reason: why };
+  if (coordinatorResumes) return { ...result, handover: note.guest };
+  const why = note.guest === 'running' && leftFor ? await resumeOnTarget(guest, leftFor) : undefined;
+  return why === undefined ? result : undecided(why);
+}
+
+function undecided(reason: string): MonitorResult {
+  return { status: 'unknown', reason };
 }
 
 /** Cleans up after any earlier migration, once the guest is known to stay on this host. */

@@ -55,7 +55,10 @@ export function createResidents(): Residents {
     note,
     forget,
     async judge(operation, result) {
-      if (result.status === 'running') await note(operation);
+      // A probe suspects a manual migration until it has proof that the guest went to Picket's target.
+      if (result.status === 'running' || (result.status === 'unknown' && result.migrated))
+        await note(operation);
+      if (result.handover !== undefined) await forget(operation);
       if (result.status !== 'not-running') return result;
       const isMoved = result.migrated === true && (await has(operation));
       // The guest moved while no daemon was running. Report it as running, so that the next monitor detects the move

@@ -210,7 +210,7 @@ describe('the handover', () => {
     ['the guest has left', [RUNS, OFF], '', 'running'],
     ['a paused guest has left', ['paused (user)', OFF], '', 'paused'],
     ['libvirtd has restarted since the guest left', [RUNS, OFF, 'shut off (unknown)'], '', 'running'],
-    ['the guest has left and the reply was lost', [RUNS, OFF], SILENCE, 'running'],
+    ['the reply was lost, so that any migration may have taken the guest', [RUNS, OFF], SILENCE, undefined],
     [
       'the source resumed and then crashed',
       [RUNS, 'shut off (crashed)'],

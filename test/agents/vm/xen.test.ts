@@ -199,11 +199,11 @@ describe('a guest that has arrived', () => {
     });
   });
 
-  it('is resumed by the next daemon on the source', async () => {
+  it('is not resumed by the next daemon on the source without a record of the migration', async () => {
     const { agent, operation, during, calls } = xen({ domstate: ['shut off (migrated)'] });
     const probe = { ...operation, probe: true, leftFor: TARGET };
     expect(await during(agent.monitor(probe, 0))).toMatchObject({ status: 'not-running' });
-    expect(calls).toContain('resume g');
+    expect(calls).not.toContain('resume g');
   });
 
   it('is not reported as a guest that an operator should resume', async () => {
