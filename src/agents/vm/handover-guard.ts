@@ -7,7 +7,7 @@
  * - Xen has no statistics, so the guard exits there if it loses contact with the source after the copy has arrived.
  * - If the source has resumed the guest, the copy is stale. The guard destroys it unless the daemons do so first.
  * - It acts only while the handover note of its own migration is unchanged. picketd changes the note before it pauses or
- *   stops the guest, or reports it as stopped.
+ *   stops the guest, or reports it as stopped after the migration.
  */
 import { VIRSH_ENVIRONMENT } from '#src/libvirt/virsh.ts';
 import type { MigrationTarget } from '../agent.ts';

@@ -57,7 +57,8 @@ export async function monitorGuest(
     result = await judge(guest, observation);
   }
   if (operation.probe === true && result.status === 'not-running') {
-    await dismissGuard(operation);
+    // Until the migration has ended, a source that has lost its daemon may still send the guest.
+    if (operation.migrationEnded === true) await dismissGuard(operation);
     return withHandover(guest, result);
   }
   if (operation.probe === true && isHere(observation) && result.status !== 'unknown')

@@ -123,9 +123,17 @@ test.each(['stop', 'pause', 'probe'])('a %s on the target dismisses the guard', 
   const { agent, operation, during } = scriptLibvirt({ domstate: ['shut off (unknown)'] });
   await awaitHandover(await openGuest(operation), SOURCE);
   if (action === 'stop') await during(agent.stop(operation));
-  else if (action === 'probe') await during(agent.monitor({ ...operation, probe: true }, 0));
+  else if (action === 'probe')
+    await during(agent.monitor({ ...operation, probe: true, migrationEnded: true }, 0));
   else await during(Promise.resolve(agent.migration?.control(operation, 'pause')));
   expect(await readHandoverNote(operation)).toEqual({ role: 'target' });
+});
+
+test('a probe before the guest begins to arrive, as by a restarted daemon, keeps the guard', async () => {
+  const { agent, operation, during } = scriptLibvirt({ domstate: ['shut off (unknown)'] });
+  await awaitHandover(await openGuest(operation), SOURCE);
+  await during(agent.monitor({ ...operation, probe: true, migrationEnded: false }, 0));
+  expect(await readHandoverNote(operation)).toHaveProperty('guard');
 });
 
 test.each([
