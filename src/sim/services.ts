@@ -336,8 +336,8 @@ export function createServiceWorld(
         run.exit(WITHDRAWN, '', WITHDRAWN_MESSAGE);
         return;
       }
-      guests.setGuard(service, node, false);
       const here = invariants.isActive(service, node, resource);
+      if (here || run.command.env['MIGRATION'] === 'ended') guests.setGuard(service, node, false);
       if (here) witness.seenRunning(service, node);
       else witness.failed(service, node);
       if (!here && !starting.get(`${service}@${node}/${resource}`))
@@ -486,7 +486,8 @@ function call(
     JSON.stringify(resource.attributes),
     ...(target === undefined ? [] : [target]),
   ];
-  return ports.commands.run({ file: program, args, env: {}, timeout }, cancel);
+  const env = { MIGRATION: operation.migrationEnded === true ? 'ended' : 'recorded' };
+  return ports.commands.run({ file: program, args, env, timeout }, cancel);
 }
 
 /** `target` is the destination host of a migration. `program` overrides the program to run. */
