@@ -91,7 +91,7 @@ export function whyLeftOut({
   if (unstored !== undefined) return `it cannot store the cluster state: ${unstored}`;
   if (!isHeard(peer.state))
     return !sharesHost && (peer.refusedFor ?? Infinity) < (peer.silentFor ?? 0)
-      ? 'its picketd exited without leaving the cluster, but its host is still running'
+      ? 'its picketd exited without leaving the cluster, while its host kept running'
       : undefined;
   return hasSession
     ? 'its heartbeats arrive, but it does not respond in time'
