@@ -100,8 +100,6 @@ export interface DrbdController
   hasStalledDisk(): boolean;
   /** The calls that wait for a fence. */
   waits(): readonly Condition[];
-  /** Whether the service has suspended I/O that only a daemon can resume. */
-  isSuspended(service: string): boolean;
   /** The wait for an operator to choose the local copies. */
   undecided(): readonly Condition[];
   warnings(): readonly Condition[];
@@ -371,11 +369,6 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     discardIncoming: migrations.discard,
     cutOff: deps.cutOff,
     yielded: (request) => claiming.yielded(request),
-    isSuspended: (service) =>
-      calls
-        .all()
-        .filter(({ frozen, state }) => frozen && state !== 'answered' && state !== 'over')
-        .some(({ note }) => known().some((one) => one.service === service && one.name === note.resource)),
     hasStalledDisk: () => known().some(({ name }) => disks.isStalled(name)),
     waits: () => [
       ...drbdWaits(calls.all(), deps.self.name, calls.nameOf),

@@ -50,8 +50,6 @@ export interface QuorumControllerDeps
   readonly keys: ClusterKeys;
   /** See Votes.unsettled. */
   readonly unsettledVoters: () => readonly NodeId[];
-  /** See DrbdController. */
-  readonly isSuspended: (service: string) => boolean;
   readonly local: LocalServices;
   readonly lockspaces: () => { readonly mayHaveAny: () => boolean };
   readonly runDirectory: string;

@@ -2,28 +2,21 @@
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { fencedBoot } from '#src/cluster/fencing/withheld-echoes.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { nodeRecord } from '#src/membership/ledger.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Votes } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { type Voter, witnessKeys } from '#src/wire/witness-keys.ts';
 import type { KeeperKeys, KeeperSettings } from './lease-keeper.ts';
 import type { WatchdogSettings } from './watchdog-machine.ts';
 
 export interface KeeperFacts extends Pick<NodeContext, 'self' | 'boot' | 'config' | 'membership'> {
-  readonly local: Pick<LocalServices, 'localState'>;
-  /** See DrbdController. */
-  readonly isSuspended: (service: string) => boolean;
   readonly votes: Votes;
   readonly keys: ReturnType<typeof keeperKeys>;
   readonly isUpgraded: () => boolean;
 }
 
 const KEEPALIVES_BEFORE_RENEWAL = 3;
-/** The time for a new daemon to start, and to resume the suspended services. */
-const STRANDED_MS: Millis = 30_000;
 
 /** Undefined until the node has joined in this boot. Its keeper would otherwise hold the vote of an earlier boot. */
 export function keeperSettings(
@@ -42,7 +35,6 @@ export function keeperSettings(
     lease,
     renewAfter: Math.min(KEEPALIVES_BEFORE_RENEWAL * keepalive, lease / 2),
     resetAfter,
-    ...(isStranded(facts) && { renewFor: STRANDED_MS }),
     voteLease: 2 * deadtime,
     votes: strict ? votes : undefined,
     keys: keys.witness,
@@ -52,22 +44,6 @@ export function keeperSettings(
       .config()
       .nodes.flatMap(({ id }) => fencedBoot(facts.membership().agreement.ledger, id) ?? []),
   };
-}
-
-/**
- * Whether all services are suspended until this daemon has fenced a silent peer. Without the daemon, a reset harms none of
- * them, whereas the keeper would hold the witness's vote and keep the peer from joining after its boot.
- */
-function isStranded({ config, membership, local, isSuspended }: KeeperFacts): boolean {
-  const { agreement, lacksDaemon } = membership();
-  const isAwaited = membership()
-    .peers()
-    .some(({ id, state }) => {
-      const { standing, incarnation } = nodeRecord(agreement.ledger, id);
-      return standing === 'lost' && state === 'dead' && !lacksDaemon(id, incarnation?.boot);
-    });
-  const active = isAwaited ? config().services.filter(({ id }) => local.localState(id) !== 'stopped') : [];
-  return active.length > 0 && active.every(({ id }) => isSuspended(id));
 }
 
 function routesOf({ self, config, membership, isUpgraded }: KeeperFacts): KeeperSettings['routes'] {

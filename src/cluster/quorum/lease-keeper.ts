@@ -37,8 +37,6 @@ export interface KeeperSettings {
   readonly renewAfter: Millis;
   /** The time from the end of the lease until the reset in software. */
   readonly resetAfter: Millis;
-  /** Limits how long the keeper replaces the daemon. */
-  readonly renewFor?: Millis;
   /** See VoteWish.lease. */
   readonly voteLease: Millis;
   /** Absent if the lease requires no majority. */
@@ -121,7 +119,6 @@ function createRenewal(deps: LeaseKeeperDeps, settings: KeeperSettings): Renewal
   const lastAnswers = new Map<Route, WitnessAnswer>();
   /** When the last granted request was sent, by voter. */
   const grants = new Map<NodeId, Millis>();
-  const givesUpAt = clock.now() + (settings.renewFor ?? Infinity);
   let sequence = 0;
   let attemptedAt: Millis = -Infinity;
   const isActive = (): boolean => clock.now() - attemptedAt <= settings.lease;
@@ -192,7 +189,6 @@ function createRenewal(deps: LeaseKeeperDeps, settings: KeeperSettings): Renewal
     settings,
     isActive,
     async attempt() {
-      if (clock.now() > givesUpAt) return;
       attemptedAt = clock.now();
       extend();
       for (const [old, { at }] of pending) if (clock.now() - at > settings.lease) pending.delete(old);

@@ -246,7 +246,6 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     reweighted: configManager.localConfig.reweighted,
     local,
     runDirectory,
-    isSuspended: (service): boolean => drbd.isSuspended(service),
     watchdogTestPath: node.watchdogTestPath,
     dmiDirectory: node.dmiDirectory,
     watches: (): NodeParts['watches'] => watches,

@@ -124,7 +124,9 @@ export function createHarmJudge({ world, isPair, requests, report, ...deps }: Ha
     ended: readonly Guest[],
     price?: Exemption,
   ): void {
-    const guest = ended.find((one) => one.node === node && world.now - one.workedAt <= SUSPENDED_MS);
+    // A suspended guest can still resume, so only a fence, which lets another host take over, may end it unjudged.
+    const within = rule === 'L2' ? SUSPENDED_MS : Infinity;
+    const guest = ended.find((one) => one.node === node && world.now - one.workedAt <= within);
     if (guest === undefined || !host(node).answers) return;
     // After a false report of off, another host is taking the guests over.
     if (requests.isFenceRequested(node) || deps.isMisreported(node)) return;
