@@ -8,6 +8,7 @@ import { type DrbdCall, noteFences } from './call.ts';
 import type { DrbdClaiming } from './claim-requests.ts';
 import type { CopyTracker } from './copy-tracker.ts';
 import { type DrbdDecision, type DrbdFacts, decideDrbd, hasAllData } from './decision.ts';
+import { HANG_REPORT_MS } from './disk-activity.ts';
 import { type DrbdFactsDeps, drbdFacts, isLiveMember } from './facts.ts';
 import type { LivePeer } from './live-peer.ts';
 import { decideLostMajority } from './lost-majority.ts';
@@ -43,7 +44,9 @@ export function createCallDecider(
       call.liveSince = isLiveMember(deps, peer.id) ? (call.liveSince ?? clock.now()) : undefined;
       const copy = mayOutdate(drbd) ? livePeer.copyOf(call, drbd.role === 'Primary') : undefined;
       const overtaken = copies.whyOvertaken(call.note.resource);
-      const isReplaceable = call.liveSince !== undefined && canReplaceThisNode(peer);
+      const isUsable = call.liveSince !== undefined && canReplaceThisNode(peer);
+      if (!isUsable) call.irreplaceableAt = clock.now();
+      const isReplaceable = isUsable && hasPeerSettled(call);
       const { resource } = call.note;
       const needsComparison =
         deps.isConfigured(resource) && copies.copiesOf(resource).own.record?.needsComparison;
@@ -55,6 +58,15 @@ export function createCallDecider(
       drbd !== undefined && !('problem' in drbd) && connectionTo(drbd, call.note)?.state === 'Connected';
     if (isBack) return { kind: 'connected', why: `${resource} is connected again`, ends: '' };
     return { kind: 'refuse', why: peer.problem, ends: `${resource} is connected again` };
+  }
+
+  /**
+   * A peer that has only become usable since the loss may still connect, which resumes the I/O. If its disk hangs instead,
+   * it needs time to report that.
+   */
+  function hasPeerSettled({ irreplaceableAt = -Infinity, askedAt }: DrbdCall): boolean {
+    const wasAlwaysUsable = irreplaceableAt - askedAt < config().heartbeat.deadtime;
+    return wasAlwaysUsable || clock.now() - irreplaceableAt >= HANG_REPORT_MS;
   }
 
   /** A call for a resource that has its data may still outdate a copy that the peer would need. */

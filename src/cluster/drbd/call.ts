@@ -48,6 +48,8 @@ export interface DrbdCall {
   proof: string | undefined;
   /** Since when the peer has continuously been a live member of this node's view, in monotonic ms. */
   liveSince: Millis | undefined;
+  /** When the peer was last unable to take over this node's services, in monotonic ms. */
+  irreplaceableAt?: Millis;
   /** Changes whenever a reply from the peer that is still in flight no longer applies. */
   loss: number;
   /** The peer's last reply about its copy, and since when it has been the same, in monotonic ms. */

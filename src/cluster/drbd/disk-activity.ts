@@ -40,6 +40,8 @@ export interface Stall {
 /** Durations are counted in samples, so that a stall of the daemon is not attributed to a disk. */
 export const SAMPLE_MS: Millis = 5_000;
 const HUNG_MS: Millis = 20_000;
+/** The time from a request to a hung disk until the other nodes know about the hang. */
+export const HANG_REPORT_MS: Millis = HUNG_MS + 3 * SAMPLE_MS;
 const SLOW_MS: Millis = 60_000;
 /** A rotating disk completes about 100 random requests per second. */
 const SLOW_REQUESTS_PER_S = 20;
