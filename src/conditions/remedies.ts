@@ -85,6 +85,14 @@ export function resetHung(node: string): Ending {
   return { ...advise`if ${node} is hung, reset it and continue without it: ${step}`, manual: true };
 }
 
+/** Continues without a host that still runs its services, but cannot join. */
+export function takeOver(node: string): Ending {
+  return {
+    ...advise`to reset ${node} and restart its services on another node, run: ${picket('fence', node)} (if ${node} cannot be fenced, disconnect it from power as a last resort, and then follow the advice in the status)`,
+    manual: true,
+  };
+}
+
 /** The part of a node's fence methods that shows where their passwords are. */
 export type FenceDevices = readonly {
   readonly devices: readonly { readonly attributes: Readonly<Record<string, string>> }[];

@@ -11,6 +11,7 @@ import {
   resetHung,
   restorePower,
   START_WITNESS,
+  takeOver,
   toRun,
 } from './remedies.ts';
 import { run } from './step.ts';
@@ -175,9 +176,7 @@ export const WAITS = {
         `${node} rejoins`,
         `a service is down or suspended, and ${node} is fenced to restore it`,
         manual(advise`to start its daemon, run on ${node}: ${startDaemon(node)}`),
-        manual(
-          advise`to reset ${node} and restart its services on another node, run: ${picket('fence', node)}`,
-        ),
+        takeOver(node),
       ],
     }),
   },
@@ -325,6 +324,7 @@ export const WAITS = {
         manual(
           advise`to shut down its services and start them elsewhere, run on ${node}: ${run(node, 'systemctl', 'stop', 'picket')}. The node is then fenced`,
         ),
+        takeOver(node),
       ],
     }),
   },
@@ -357,12 +357,11 @@ export const WAITS = {
   },
   'drbd.peer-unmanaged': {
     area: 'storage',
-    meaning: "DRBD is connected, but neither the peer's daemon nor the witness responds.",
-    title: ({ node }) => `neither picketd on ${node} nor the witness responds`,
-    render: ({ node, choice }: Named<'node'> & { choice: Advice }) => ({
-      cause: `DRBD is still connected to ${node}`,
+    meaning: "The peer's host is running, but its daemon does not respond, and the witness cannot vote.",
+    title: ({ node }) => `picketd on ${node} does not respond, and the witness cannot vote`,
+    render: ({ node, choice }: Named<'node' | 'cause'> & { choice: Advice }) => ({
       ends: [
-        advise`the witness responds, or picketd is started on ${node}: ${startDaemon(node)}`,
+        advise`the witness can vote again, or picketd is started on ${node}: ${startDaemon(node)}`,
         manual(
           advise`as a last resort for a service that is down, unplug ${node}, which also stops its services. Then, ${choice}`,
         ),

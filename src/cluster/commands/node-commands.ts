@@ -129,7 +129,10 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
   function mayFenceAtStartUp(node: NodeConfig): boolean {
     const { decision } = deps.membership().waiting;
     const isWaiting = decision.kind === 'start-up' && decision.decision.kind === 'wait-for-all';
-    return isWaiting && mayFenceWithoutView(deps.config()) && signOfLifeOf(node, deps) === undefined;
+    const sign = signOfLifeOf(node, deps);
+    return (
+      isWaiting && mayFenceWithoutView(deps.config()) && (sign === undefined || sign.isUnwritable === true)
+    );
   }
 
   function fenceAgain(node: NodeId, since: Millis): void {

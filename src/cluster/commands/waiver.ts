@@ -41,6 +41,8 @@ export interface Waiver {
   isNeeded(): boolean;
   /** Whether `apply` would continue without the missing votes. */
   mayWaive(): boolean;
+  /** Whether a waiver is needed and possible once the missing nodes are off. The witness may still be hearing them. */
+  isNeededOnceOff(): boolean;
   /** What the operator confirms. S1, S2 and S6 rely on it. */
   premise(): string;
   /** What the operator must do after the waiver. Call this before `apply`. */
@@ -74,12 +76,17 @@ export function createWaiver(deps: WaiverDeps): Waiver {
   const missingNames = (): readonly string[] => missing().map(({ name }) => name);
   const survivors = (): string => listed(remaining().map(deps.nodeName));
 
+  function mayWaiveOnceOff(): boolean {
+    // A member with the previous release would not count the waiver.
+    return !quorum.mayGetVote(remaining()) && (remaining().length === 1 || quorum.isUpgraded());
+  }
+
   function mayWaive(): boolean {
     // A witness with a faulty disk still renews the vote of a running node.
     const recently = clock.now() - config().heartbeat.deadtime;
-    if (missing().some(({ id }) => (quorum.lastGrantTo(id) ?? -Infinity) > recently)) return false;
-    // A member with the previous release would not count the waiver.
-    return !quorum.mayGetVote(remaining()) && (remaining().length === 1 || quorum.isUpgraded());
+    return (
+      mayWaiveOnceOff() && missing().every(({ id }) => (quorum.lastGrantTo(id) ?? -Infinity) <= recently)
+    );
   }
 
   /** Whether the only peer allows for a waiver, so that it may boot in isolation once the witness has voted. */
@@ -121,12 +128,12 @@ export function createWaiver(deps: WaiverDeps): Waiver {
     if (agreement.activeView === view) agreement.abandonView();
   }
 
-  function isNeeded(): boolean {
+  function isNeeded(isPossible = mayWaive): boolean {
     if (quorum.mayAct() || missing().length === 0) return false;
     if (judgeQuorum(votesOf(config()), remaining()).quorate) return false;
-    if (membership().agreement.activeView !== undefined) return mayWaive();
+    if (membership().agreement.activeView !== undefined) return isPossible();
     if (awaited() === undefined) return false;
-    return quorum.mayGetVote(remaining()) ? !quorum.mayFenceAtStartUp() : mayWaive();
+    return quorum.mayGetVote(remaining()) ? !quorum.mayFenceAtStartUp() : isPossible();
   }
 
   return {
@@ -134,6 +141,7 @@ export function createWaiver(deps: WaiverDeps): Waiver {
     hasQuorum: quorum.mayAct,
     isNeeded,
     mayWaive,
+    isNeededOnceOff: () => isNeeded(mayWaiveOnceOff) && mayWaiveOnceOff(),
     premise,
     duty: () =>
       `${isAnticipated() ? 'Now repair the witness, and keep' : 'Keep'} ${listed(missingNames())} disconnected from power ${isAnticipated() ? `until ${survivors()} has its vote` : until()}`,

@@ -88,12 +88,15 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
   const isConnected = (): boolean => deps.known().some(({ replica }) => replica?.connected);
   const needsWaiver = (): boolean => deps.waiver().isNeeded() && !isConnected();
 
-  /** The silent peer, if only its DRBD connection prevents a waiver. */
+  /** The silent peer, if only its DRBD connection or its requests to the witness prevent a waiver. */
   function unmanagedPeer(): NodeConfig | undefined {
-    if (!deps.waiver().isNeeded() || !deps.waiver().mayWaive() || !isConnected()) return undefined;
+    if (!deps.waiver().isNeededOnceOff() || (deps.waiver().mayWaive() && !isConnected())) return undefined;
     const peer = copyHolder(possiblyComplete());
     return peer !== undefined && whyAlive(peer) === undefined ? peer : undefined;
   }
+
+  const whyRunning = ({ name }: NodeConfig): string =>
+    isConnected() ? `DRBD is still connected to ${name}` : `the witness is still hearing ${name}`;
 
   /** The node with the other copy. A third node may have none. */
   function copyHolder(resources: readonly string[]): NodeConfig | undefined {
@@ -149,7 +152,7 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
   function confirmation(peers: readonly NodeConfig[]): Advice {
     const node = listed(peers.map(({ name }) => name));
     const step: Step = { ...command('--confirm-down'), condition: { kind: 'node-is-off', node } };
-    if (deps.waiver().isNeeded() && deps.waiver().mayWaive())
+    if (deps.waiver().isNeededOnceOff())
       return advise`if you have verified that ${deps.waiver().premise()}, use the copies on ${self.name} (${LOST_WITH_WITNESS}): ${step}`;
     return advise`if you have verified that ${node} ${peers.length === 1 ? 'is' : 'are'} powered off (being unreachable is not proof), use the copies on ${self.name}: ${step}`;
   }
@@ -193,7 +196,11 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
         membership().peer(running.id)?.silentFor ?? Infinity,
         clock.now() - startedAt,
       );
-      const facts = { node: running.name, since: Math.round(clock.wall() - silentFor) };
+      const facts = {
+        node: running.name,
+        cause: whyRunning(running),
+        since: Math.round(clock.wall() - silentFor),
+      };
       return [condition('drbd.peer-unmanaged', { ...facts, choice: confirmation(deps.waiver().missing()) })];
     }
     const isWanted = (resource: string): boolean => entriesOf(resource).some((entry) => !needsEnable(entry));
@@ -241,14 +248,11 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
         'INVAL',
         `the copies on ${request.node} can be chosen only there; run the command on ${request.node}`,
       );
-    // DRBD may not have detected yet that the operator has unplugged the peer.
+    // DRBD or the witness may not have detected yet that the operator has unplugged the peer.
     if (request.confirmDown === true) await settle(() => unmanagedPeer() === undefined);
-    const running = unmanagedPeer()?.name;
+    const running = unmanagedPeer();
     if (running !== undefined)
-      return result(
-        'FAIL',
-        `DRBD is still connected to ${running}, so that host is running; see picket status`,
-      );
+      return result('FAIL', `${whyRunning(running)}, so that host is running; see picket status`);
     const peer = copyHolder(uncompared());
     if (peer !== undefined && request.confirmDown !== true && uncompared().length > 0)
       return decideAgainstMember(request, peer);

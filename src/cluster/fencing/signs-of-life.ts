@@ -39,6 +39,8 @@ export interface SignOfLife {
   /** `wayOut` split into the condition to reach and the commands to run, if it ends with commands. */
   readonly parts?: { readonly when: string; readonly how: Advice };
   readonly hasOtherKey?: true;
+  /** The node can be in no view, so it is not deciding anything. */
+  readonly isUnwritable?: true;
 }
 
 type Remedy = Omit<SignOfLife, 'what'>;
@@ -102,7 +104,8 @@ function cannotWrite(name: string): SignOfLife {
   const powerOff = { command: ['systemctl', 'poweroff'], on: name };
   return {
     what: `${name} is alive, but cannot join because it cannot write to its disk`,
-    wayOut: advise`${name} can write to its disk again. To continue without ${name}, shut it down with its services, and then follow the advice in the status. Run on ${name}: ${powerOff}`,
+    wayOut: advise`${name} can write to its disk again. To continue without ${name}, shut it down with its services or disconnect it from power, and then follow the advice in the status. Run on ${name}: ${powerOff}`,
+    isUnwritable: true,
   };
 }
 

@@ -181,15 +181,16 @@ function allWarnings(input: StatusInput): readonly Condition[] {
     });
 }
 
-/** Warnings about nodes that are alive but cannot join. For a lost node, its wait reports this instead. */
+/** Warnings about nodes that are alive but cannot join. For a lost node, or one that is held because of its disk, its wait reports this instead. */
 function joinWarnings(input: StatusInput): readonly Condition[] {
   const { config, view, ledger } = input;
   if (view === undefined) return [];
   return config.nodes.flatMap(({ id, name }) => {
-    const sign = nodeRecord(ledger, id).standing === 'lost' ? undefined : signOfLife(id, input);
+    const { standing, unwritable, since } = nodeRecord(ledger, id);
+    const hasWait = standing === 'lost' || (standing === 'held' && unwritable === true);
+    const sign = hasWait ? undefined : signOfLife(id, input);
     if (sign === undefined || sign.wayOut.text === '') return [];
     const { when = sign.wayOut.text, how } = sign.parts ?? {};
-    const { since } = nodeRecord(ledger, id);
     return [
       condition(sign.hasOtherKey ? 'node.other-key' : 'node.unreadable', {
         node: name,

@@ -15,7 +15,7 @@ import { mayFenceWithoutView } from '#src/cluster/ledger/votes.ts';
 import { type Advice, advise, joined } from '#src/conditions/advise.ts';
 import { condition, hasCode } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
-import { resetHung } from '#src/conditions/remedies.ts';
+import { resetHung, takeOver } from '#src/conditions/remedies.ts';
 import type { Condition, Ending } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
@@ -99,12 +99,15 @@ export function startUpWaits(input: StartUpInput): readonly Condition[] {
   return [condition('view.missing-nodes', { ...facts, ends })];
 }
 
-/** The remedy for a node that has power but no daemon. It cannot be confirmed down as long as it has power. */
+/** The remedy for a node that has power but cannot join. It cannot be confirmed down as long as it has power. */
 function ifHung(id: NodeId, input: StartUpInput): readonly Ending[] {
   const node = input.config.nodes.find((one) => one.id === id);
-  const isSilent = signOfPower(id, input) !== undefined && signOfLife(id, input) === undefined;
-  if (node === undefined || !isSilent || input.booting?.has(id) === true) return [];
-  if (mayFenceWithoutView(input.config) && deviceMethods(node).length > 0) return [resetHung(node.name)];
+  if (node === undefined) return [];
+  const mayFence = mayFenceWithoutView(input.config) && deviceMethods(node).length > 0;
+  const sign = signOfLife(id, input);
+  if (sign !== undefined) return sign.isUnwritable && mayFence ? [takeOver(node.name)] : [];
+  if (signOfPower(id, input) === undefined || input.booting?.has(id) === true) return [];
+  if (mayFence) return [resetHung(node.name)];
   const powerOff = advise`if ${node.name} is hung, reset it or power it off with its BMC or power button`;
   return [{ ...powerOff, manual: true }];
 }

@@ -100,8 +100,11 @@ test('a host is not fenced for a LAN that its peer has lost', async () => {
 });
 
 describe('a host keeps its guest', () => {
-  test('while its daemon hangs', async () => {
-    const pair = await started();
+  test.each([
+    ['with a witness', RECOMMENDED, ''],
+    ['with only a watchdog', AS_IN_THE_GUIDE, '<watchdog/>'],
+  ])('while its daemon hangs, %s', async (_, wiring, watchdog) => {
+    const pair = await started(wiring, (xml) => xml.replace('<bmc_timer/>', `$&${watchdog}`));
     pair.world.host(2).stopDaemon(60_000);
     await pair.run(60_000);
     await pair.rejoinsUnharmed();

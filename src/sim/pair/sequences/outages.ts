@@ -58,7 +58,10 @@ function obstacleOn(site: Site, device: Device, node: number): Obstacle | undefi
     // Without a daemon, nothing detects the guest's failure. A host that cannot write reports it only for its last guest.
     const isInUse = isHeard && device.connected && remote.role === 'Primary' && role !== 'Primary';
     const hasGuest = config.services.some(({ id }) => site.world.bridges.reaches(id, peer.id));
-    if (isInUse && (!isManaged(peer) || (!canStore(peer) && hasGuest))) return 'unmonitored-guest';
+    const isHidden = isManaged(peer)
+      ? !canStore(peer) && hasGuest
+      : site.lan.forwards(peer.id === 1 ? 'host1' : 'host2');
+    if (isInUse && isHidden) return 'unmonitored-guest';
     // A restarted daemon cannot rule out that the peer has connected to a running copy since it was fenced.
     const isUnobserved = stayedUp && !history.hasMetPeer(node);
     // A host whose daemon responds renews its lease.

@@ -1,10 +1,14 @@
 /** An operator who ends an outage with the command that status prints. */
 import { hasCode } from '#src/conditions/catalog.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
+import type { Millis } from '#src/host/ports.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
-import { canStore, isManaged } from '#src/sim/rules/pair-history.ts';
+import { canStore, isManaged, works } from '#src/sim/rules/pair-history.ts';
 import { EVENTS, type Site } from './events.ts';
-import { hasFenceDevice } from './outages.ts';
+import { hasFenceDevice, type Outage } from './outages.ts';
+
+/** The history of the pair is sampled, and would miss a daemon that is replaced instantly. */
+const RESTART_MS: Millis = 1_000;
 
 export interface Remedy {
   readonly step: Step;
@@ -56,30 +60,39 @@ export function applyRemedy(site: Site, { step, printedOn }: Remedy): void {
   world.apply({ kind: 'follow-advice', node: printedOn, command: commandLine(step) });
 }
 
-/** Repairs a system disk or starts a daemon, as the node's status advises. Returns false if it advises neither. */
+/** Disconnects a peer that cannot join from power, if status advises that and prints no command that can work without it. */
+export function unplugPeer(site: Site, { node, obstacle }: Outage, remedy: Remedy | undefined): boolean {
+  const { host, config } = site.world;
+  const peer = host(3 - node);
+  const fencesItself = config.watchdog !== undefined && !isManaged(peer);
+  const canFence = obstacle !== 'no-quorum' && (hasFenceDevice(site, peer.id) || fencesItself);
+  if (remedy !== undefined && (canFence || remedy.step.command[1] !== 'fence')) return false;
+  const conditions = works(host(node)) ? (host(node).daemon?.status().conditions ?? []) : [];
+  const isAdvised = conditions.some((one) => JSON.stringify(one).includes('disconnect it from power'));
+  if (!peer.answers || works(peer) || !isAdvised) return false;
+  site.world.exempt('no-proof');
+  site.world.report(`an operator disconnects ${peer.name} from power`);
+  site.active.add(`cords:${peer.id}`);
+  EVENTS.cords.begin(site, peer.id);
+  return true;
+}
+
+/** Repairs the node's own system disk or restarts its daemon, as its status advises. Returns false if it advises neither. */
 export function repairHost({ world, active }: Site, node: number): boolean {
-  const self = world.host(node);
-  const peer = world.host(3 - node);
-  // Without a daemon that responds, `picket status` advises starting it.
-  const conditions = isManaged(self) ? (self.daemon?.status().conditions ?? []) : undefined;
-  const responding = conditions !== undefined && peer.answers ? [self, peer] : [self];
-  const unwritable = responding.find((host) => !canStore(host));
-  if (unwritable !== undefined) {
+  const host = world.host(node);
+  if (!canStore(host)) {
+    const conditions = isManaged(host) ? (host.daemon?.status().conditions ?? []) : undefined;
     if (conditions?.some((one) => hasCode(one, 'ledger.write-failed')) === false) return false;
     world.exempt('unwritable-disk');
-    world.report(`an operator repairs the system disk of ${unwritable.name}`);
-    world.apply({ kind: 'disk', node: unwritable.id, mode: 'ok' });
+    world.report(`an operator repairs the system disk of ${host.name}`);
+    world.apply({ kind: 'disk', node, mode: 'ok' });
     return true;
   }
-  const unmanaged = responding.find((host) => !isManaged(host));
-  const isStart = (step: Step): boolean =>
-    step.on === unmanaged?.name && /^systemctl (re)?start picket$/.test(commandLine(step));
-  if (unmanaged === undefined || conditions?.some(({ steps }) => steps.some(isStart)) === false) return false;
-  // The command needs the peer, because nothing proves that the peer is not running the guest.
-  if (unmanaged === peer) world.exempt('no-proof');
-  world.report(`an operator restarts the daemon of ${unmanaged.name}`);
-  active.delete(`leave:${unmanaged.id}`);
-  if (unmanaged.hasDaemon) unmanaged.killDaemon();
-  unmanaged.startDaemon();
+  if (isManaged(host)) return false;
+  // Without a daemon that responds, `picket status` advises starting it.
+  world.report(`an operator restarts the daemon of ${host.name}`);
+  active.delete(`leave:${node}`);
+  if (host.hasDaemon) host.killDaemon(RESTART_MS);
+  else host.startDaemon();
   return true;
 }

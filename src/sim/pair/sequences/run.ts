@@ -15,7 +15,7 @@ import { NODES, type Wiring } from '../config.ts';
 import { createPair } from '../pair.ts';
 import { BOOT_MS, EVENTS, type EventName, type PairEvent, type Site } from './events.ts';
 import { hasFenceDevice, judgeOutage } from './outages.ts';
-import { applyRemedy, findRemedy, repairHost, warnsOfLoss } from './remedy.ts';
+import { applyRemedy, findRemedy, repairHost, unplugPeer, warnsOfLoss } from './remedy.ts';
 import { labelOf, SETUPS, type Sequence, type SequenceStep } from './sequence.ts';
 
 /** Status must reflect a change within this time. */
@@ -139,8 +139,9 @@ async function checkRecovery(site: Site, client: Client, repairs = 0): Promise<b
       throw violation(`needless wait: ${device.name} is down although a usable host can safely run it`);
     const outage = `dead end: ${device.name} is down (${obstacle})`;
     const remedy = works(world.host(node)) ? findRemedy(site, node, device) : undefined;
-    if (remedy === undefined) {
-      if (repairs === MAX_REPAIRS || !repairHost(site, node))
+    const isUnplugged = unplugPeer(site, { node, obstacle }, remedy);
+    if (remedy === undefined || isUnplugged) {
+      if (!isUnplugged && (repairs >= MAX_REPAIRS || !repairHost(site, node)))
         throw violation(`${outage}, and node${node} prints no command that starts it`);
       await site.run(AFTERMATH_MS);
       return checkRecovery(site, client, repairs + 1);
