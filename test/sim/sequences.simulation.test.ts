@@ -61,7 +61,7 @@ test.each([
   ['third-host 98000064 cords:3 +0.6 disk-read-only:2/57.6 +18.8 leave:1', []],
   ['pinned 265 reset:1 +5.4 daemon:2', ['lost-daemon']],
   ['pinned 7 disk-read-only:1 +10 guest-crash:1', ['no-proof']],
-  ['recommended 7 disk-read-only:1 +30 cords:2', ['unwritable-disk']],
+  ['recommended 7 disk-read-only:1 +30 cords:2', ['unwritable-disk', 'no-proof']],
   ['no-witness 7 bmc:1 disk-read-only:1 +20 reset:2', ['no-proof']],
   ['recommended 7 cords:1/20 +13 daemon:2', ['no-proof']],
   ['no-self-fencing 98000842 data-disk:1 crash:2 +18.8 data-hangs:2/89.2', []],

@@ -124,8 +124,8 @@ export function createHarmJudge({ world, isPair, requests, report, ...deps }: Ha
     ended: readonly Guest[],
     price?: Exemption,
   ): void {
-    // A suspended guest can still resume, so only a fence, which lets another host take over, may end it unjudged.
-    const within = rule === 'L2' ? SUSPENDED_MS : Infinity;
+    // A suspended guest can still resume. Unlike a fence, a reset or a stop does not let another host take it over.
+    const within = isPair && rule === 'L3' ? Infinity : SUSPENDED_MS;
     const guest = ended.find((one) => one.node === node && world.now - one.workedAt <= within);
     if (guest === undefined || !host(node).answers) return;
     // After a false report of off, another host is taking the guests over.
