@@ -59,6 +59,7 @@ test.each([
   ['recommended 7 disk-read-only:1 +30 crash:2', ['impaired-node', 'storage-fence']],
   ['recommended 7 witness-read-only daemon:1 +5 guest-crash:2', ['no-proof']],
   ['third-host 98000064 cords:3 +0.6 disk-read-only:2/57.6 +18.8 leave:1', []],
+  ['third-host 1 blackout cable', ['no-proof']],
   ['pinned 265 reset:1 +5.4 daemon:2', ['lost-daemon']],
   ['pinned 7 disk-read-only:1 +10 guest-crash:1', ['no-proof']],
   ['recommended 7 disk-read-only:1 +30 cords:2', ['unwritable-disk', 'no-proof']],

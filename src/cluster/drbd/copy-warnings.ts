@@ -2,6 +2,7 @@
  * Warns about DRBD copies that could not take over. The members already publish the state of their copies for placement,
  * so every node derives the same warnings from the ledger.
  */
+import { copyRecordOf } from '#src/cluster/ledger/drbd-records.ts';
 import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -59,8 +60,14 @@ export function createCopyWarnings({ self, config, ledger, view, clock }: CopyWa
   }
 
   /** The peer of a pair in which neither copy can start the service. A copy can be chosen only once the other node is off. */
-  function blockedPeer({ id, service, fault }: ReturnType<typeof find>[number]): string | undefined {
-    const { nodes } = config();
+  function blockedPeer({
+    id,
+    service,
+    resource,
+    fault,
+  }: ReturnType<typeof find>[number]): string | undefined {
+    const all = config().nodes;
+    const nodes = all.filter((node) => all.length === 2 || copyRecordOf(ledger(), node.id, resource));
     const isBlocked = nodes.every((node) => {
       const unready = prerequisiteRecordOf(ledger(), node.id)?.services[service];
       const hasNoDisks = fault === 'diskless' && node.id !== id && unready?.copy?.fault === 'diskless';
@@ -69,7 +76,7 @@ export function createCopyWarnings({ self, config, ledger, view, clock }: CopyWa
     const isWaiting =
       isBlocked &&
       nodes.length === 2 &&
-      view()?.members.length === 2 &&
+      nodes.every((node) => view()?.members.some((member) => member.id === node.id)) &&
       serviceEntry(ledger(), service)?.state === 'stopped';
     return isWaiting ? nodes.find((node) => node.id !== id)?.name : undefined;
   }
