@@ -81,6 +81,8 @@ export function serveClients(
       if (responses.length === 0 && open.has(socket)) idle.add(socket);
     });
     const begin = (): void => {
+      // Node.js keeps the idle timeout of the previous response if this request was already waiting.
+      socket.setTimeout(0);
       if (socket.writable) handle(request, response);
     };
     if (previous === undefined) begin();

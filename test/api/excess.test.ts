@@ -58,6 +58,19 @@ test('a connection can be reused, even before the previous response is complete'
   expect(text.match(/HTTP\/1.1 200/g)).toHaveLength(3);
 });
 
+test('a request that has waited does not inherit the timeout of the previous response', async () => {
+  const { socketPath } = await serve();
+  const built = builtRequests();
+  let text = '';
+  send(socketPath, get('/v1/status') + get('/v1/events/stream'))
+    .resume()
+    .on('data', (data) => {
+      text += data.toString();
+    });
+  await expect.poll(() => text).toContain(': picket events');
+  expect(built[1]?.timeout).toBe(0);
+});
+
 test('unread responses share one limit, and the oldest are dropped', async () => {
   const { socketPath, cluster, client } = await serve({ access: 'read' });
   cluster.emit({ at: 1, name: 'big', message: 'x'.repeat(MAX_UNREAD_BYTES / 4.5) });
