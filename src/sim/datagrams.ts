@@ -47,6 +47,7 @@ export function createDatagrams(wires: Wires, node: number, life: Life): Datagra
         throw new HostError('EADDRNOTAVAIL', `${local.host} is not an address of this host`);
       const unbound = network.interfaces.errorOf(node, place.link, 'bind');
       if (unbound !== undefined) throw new HostError(unbound, `cannot bind UDP ${key}: ${unbound}`);
+      if (local.port > 65_535) throw new HostError('EINVAL', `cannot bind UDP ${key}: EINVAL`);
       if (sockets.has(key)) throw new HostError('EADDRINUSE', `${key} is in use`);
       const take = (packet: Uint8Array, from: Address): void => {
         // This is the fast path, because most simulated events are datagrams.

@@ -59,13 +59,21 @@ function routesOf({ self, config, membership, isUpgraded }: KeeperFacts): Keeper
     .flatMap(({ addresses }) =>
       addresses.flatMap(({ ip, port }, link) => {
         const toDaemon = { from: own[link]?.ip ?? '', to: { host: ip, port }, isPeer: true };
-        const toKeeper = { ...toDaemon, port: (own[link]?.port ?? 0) + 1, to: { host: ip, port: port + 1 } };
+        const toKeeper = {
+          ...toDaemon,
+          port: keeperPort(own[link]?.port ?? 0),
+          to: { host: ip, port: keeperPort(port) },
+        };
         return isUpgraded() ? [toDaemon, toKeeper] : [toDaemon];
       }),
     );
   if (quorum.witness === undefined) return toPeers;
   const { host, port } = quorum.witness;
   return [{ from: host.includes(':') ? '::' : '0.0.0.0', to: { host, port } }, ...toPeers];
+}
+
+function keeperPort(daemonPort: number): number {
+  return daemonPort < 65_535 ? daemonPort + 1 : daemonPort - 1;
 }
 
 /** The keeper gets neither the heartbeat keys nor the session keys. */

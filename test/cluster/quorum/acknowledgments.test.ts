@@ -1,12 +1,12 @@
 /** A host keeps what it runs while a majority of the hosts acknowledges it, with or without their daemons. */
 import { expect, test } from 'vitest';
-import { RECOMMENDED } from '#src/sim/pair/config.ts';
+import { pairXml, RECOMMENDED } from '#src/sim/pair/config.ts';
 import { pullCords, setCable } from '#src/sim/pair/faults.ts';
 import { createPair, type Pair } from '#src/sim/pair/pair.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
 
-async function started() {
-  const pair = createPair(RECOMMENDED, 1);
+async function started(generate = pairXml) {
+  const pair = createPair(RECOMMENDED, 1, { generate });
   const client = await pair.start();
   return {
     ...pair,
@@ -37,6 +37,14 @@ test.each([
     [0, 0],
     ['node 1, 0 boots', 'node 2, 0 boots'],
   ]);
+});
+
+test('the keepers acknowledge each other if udpport is the highest port', async () => {
+  const pair = await started((wiring) => pairXml(wiring).replace('<heartbeat', '$& udpport="65535"'));
+  for (const node of [1, 2]) kill(node)(pair);
+  pair.lan.set('witness', 'down');
+  await pair.run(55_000);
+  expect(pair.losses()).toEqual([0, 0]);
 });
 
 test.each([
