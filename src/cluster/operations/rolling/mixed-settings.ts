@@ -77,10 +77,10 @@ function timingObjection(sender: HeartbeatConfig, receiver: HeartbeatConfig): st
 }
 
 function holdObjection({ restartHold, deadtime, warntime, fastDeath }: HeartbeatConfig): string | undefined {
-  const patience = Math.max(restartHold, fastDeath ? warntime : deadtime);
-  if (patience >= RESTART_MS) return undefined;
+  const longestWait = Math.max(restartHold, fastDeath ? warntime : deadtime);
+  if (longestWait >= RESTART_MS) return undefined;
   return (
-    `a node could be fenced if its daemon took more than ${formatDuration(patience)} to restart. ` +
+    `a node could be fenced if its daemon took more than ${formatDuration(longestWait)} to restart. ` +
     `Use a restart_hold of at least ${formatDuration(RESTART_MS)} in both versions, or ${WHILE_STOPPED}`
   );
 }
