@@ -57,8 +57,7 @@ export function createEventDiff(
   return {
     emitChanges(ledger, view) {
       if (ledger === reported) return;
-      reported ??= new Map([...ledger].filter(([, record]) => isOlder(record, view, newest(ledger))));
-      const before = reported;
+      const before = reported ?? olderRecords(ledger, view);
       // A change that causes an exception must not prevent the events of later changes.
       reported = ledger;
       for (const event of ledgerEvents(before, ledger, nodeName, initial)) events.emit(event, 'cluster');
@@ -67,16 +66,16 @@ export function createEventDiff(
 }
 
 /**
- * Whether a record predates this view. Every view writes the records of all members again, so the stamp does not show
+ * The records that predate this view. Every view writes the records of all members again, so the stamp does not show
  * who is new. Only the member that joined last is treated as new.
  */
-function isOlder({ stamp, value }: LedgerRecord, view: Epoch, latest: number): boolean {
-  return !sameEpoch(stamp.epoch, view) || (isMember(value) && value.since < latest);
-}
-
-/** Time at which the last member joined, wall-clock ms. */
-function newest(ledger: Ledger): number {
-  return Math.max(...[...ledger.values()].flatMap(({ value }) => (isMember(value) ? value.since : [])));
+function olderRecords(ledger: Ledger, view: Epoch): Ledger {
+  const latest = Math.max(
+    ...[...ledger.values()].flatMap(({ value }) => (isMember(value) ? value.since : [])),
+  );
+  const isOlder = ({ stamp, value }: LedgerRecord): boolean =>
+    !sameEpoch(stamp.epoch, view) || (isMember(value) && value.since < latest);
+  return new Map([...ledger].filter(([, record]) => isOlder(record)));
 }
 
 function isMember(value: unknown): value is NodeRecord {

@@ -664,12 +664,17 @@ function isProven(id: NodeId, record: NodeRecord, input: Merge, context: MergeCo
   return record.standing === 'fenced' || record.standing === 'left';
 }
 
+/** Cached, because a merge looks up every service. */
+const reportIndexes = new WeakMap<object, ReadonlyMap<string, Acceptance['services']>>();
+
 function reportOf(
   { member, services }: Acceptance,
   service: string,
   entry: ServiceEntry,
 ): readonly { readonly node: NodeId; readonly state: 'stopped' | 'running' | 'may-run' }[] {
-  const report = services.find((one) => one.service === service);
+  const index = reportIndexes.get(services) ?? Map.groupBy(services, (one) => one.service);
+  reportIndexes.set(services, index);
+  const report = index.get(service)?.[0];
   if (report !== undefined) return [{ node: member.id, state: report.state }];
   // If the record assigns the service to a node that does not report it at all, nothing is proven.
   return mayRunOn(entry).includes(member.id) ? [{ node: member.id, state: 'may-run' }] : [];

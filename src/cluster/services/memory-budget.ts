@@ -137,6 +137,8 @@ export function createMemoryBudget(
       ({ id }) => id === service.id || (index().entry(id)?.owner ?? 0) !== 0,
     );
     const moving = group.map(({ id }) => id);
+    // The remaining steps examine every service on a node, which is too slow for thousands of services without a guest.
+    if (!moving.some(needsMemory)) return () => [];
     // A running service can stay where it is, so it yields to all services that are already on their way.
     const isRunning = own.owner !== 0;
     const expectedOn = expected(isRunning ? undefined : service);
