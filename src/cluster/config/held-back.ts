@@ -4,22 +4,28 @@ import type { ChangingService } from '#src/cluster/ledger/config-record.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 
-/** Cached, because placement queries every service, and only a few changes hold resources. */
-const holders = new WeakMap<readonly ChangingService[], readonly ChangingService[]>();
+type Holders = ReadonlyMap<string, readonly { readonly resource: string; readonly holder: string }[]>;
+
+/** The holders of each resource. They are cached, because the rollout and the placement query every service. */
+const indexes = new WeakMap<readonly ChangingService[], Holders>();
+
+function holdersIn(changing: readonly ChangingService[]): Holders {
+  const holds = changing.flatMap(({ service, stops }) =>
+    stops.map((resource) => ({ resource, holder: service })),
+  );
+  return Map.groupBy(holds, ({ resource }) => resource);
+}
 
 /** Names a service that still holds one of this service's resources, if there is one. */
 export function heldBy(service: ServiceConfig, changing: readonly ChangingService[]): string | undefined {
-  const holding = holders.get(changing) ?? changing.filter(({ stops }) => stops.length > 0);
-  holders.set(changing, holding);
-  if (holding.length === 0) return undefined;
-  const wanted = new Set(startOrder(service).map(({ id }) => id));
-  for (const other of holding) {
+  const holders = indexes.get(changing) ?? holdersIn(changing);
+  indexes.set(changing, holders);
+  if (holders.size === 0) return undefined;
+  const found = startOrder(service)
+    .flatMap(({ id }) => holders.get(id) ?? [])
     // The instances of one service have the same resources, each on its own node.
-    if (baseOf(other.service) === baseOf(service.id)) continue;
-    const resource = other.stops.find((id) => wanted.has(id));
-    if (resource !== undefined) return `${other.service} still holds ${resource}`;
-  }
-  return undefined;
+    .find(({ holder }) => baseOf(holder) !== baseOf(service.id));
+  return found && `${found.holder} still holds ${found.resource}`;
 }
 
 function baseOf(id: string): string {

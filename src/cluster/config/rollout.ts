@@ -1,6 +1,6 @@
 /**
- * The coordinator's rollout of a newly active version. Only the affected services are updated. They all first release
- * their removed or changed resources. Each then starts its new resources as soon as no other service holds them. The
+ * The coordinator's rollout of a newly active version. Only the affected services are updated. Each first releases
+ * its removed or changed resources, and then starts its new resources as soon as no other service holds them. The
  * remaining work is recorded in the ledger, so the next coordinator can resume it.
  */
 
@@ -73,6 +73,8 @@ export interface Rollout {
 }
 
 const RETRY_MS = 500;
+/** Steps that begin together also complete together, so a larger number would delay the heartbeats. */
+export const MOST_STEPS = 100;
 
 /** Result of a probe for a new service on one node. */
 interface Found {
@@ -85,8 +87,11 @@ export function createRollout(deps: RolloutDeps): Rollout {
   const busy = new Map<string, Promise<void>>();
   /** New services that failed to stop, with the nodes where they may be running and why. */
   const unclear = new Map<string, string>();
-  /** Hundreds of steps can complete together, and each evaluation examines all services. */
+  /** Many steps can complete together, and each evaluation examines all services. */
   const shareAdvance = createSharedRuns<void>();
+  /** The services that have had their turn in the current pass. A pass is interrupted while MOST_STEPS are in progress. */
+  const visited = new Set<string>();
+  let resumption: Cancel | undefined;
   let paused = false;
   let stopped = false;
   let timer: Cancel | undefined;
@@ -108,8 +113,9 @@ export function createRollout(deps: RolloutDeps): Rollout {
     const record = deps.record();
     if (record === undefined) return;
     const at = record.changing.findIndex(({ service }) => service === id);
-    const others = at < 0 ? record.changing : record.changing.toSpliced(at, 1);
-    const value: ConfigRecord = { ...record, changing: next === undefined ? others : [...others, next] };
+    // The service keeps its position, so that it starts again before the rollout stops further services.
+    const rest = record.changing.toSpliced(at < 0 ? Infinity : at, 1, ...(next === undefined ? [] : [next]));
+    const value: ConfigRecord = { ...record, changing: rest };
     await deps.submit(
       new Map<string, unknown>(more === undefined ? [[CONFIG_KEY, value]] : [[CONFIG_KEY, value], more]),
     );
@@ -184,6 +190,7 @@ export function createRollout(deps: RolloutDeps): Rollout {
     if (deps.unmanaged(id) || entry.after === 'disable' || isBlocked(id)) return false;
     if (entry.state === 'failed' || entry.state === 'error') return false;
     apply(id, { type: 'disable', graceful: true });
+    await deps.services().committed(id);
     return false;
   }
 
@@ -276,28 +283,47 @@ export function createRollout(deps: RolloutDeps): Rollout {
   async function execute(change: ChangingService): Promise<void> {
     const again = await follow(change);
     busy.delete(change.service);
+    if (again) visited.delete(change.service);
     if (stopped) return;
     if (again) await shareAdvance(undefined, advance);
-    else {
-      // Most waits end with a ledger change, but a node that did not respond or is not using the version yet has to
-      // be polled.
-      timer ??= deps.clock.after(RETRY_MS, () => {
-        timer = undefined;
-        recheck();
-      });
-    }
+    else retryLater();
+  }
+
+  /** Most waits end with a ledger change, but a node that did not respond or is not using the version yet has to be polled. */
+  function retryLater(): void {
+    timer ??= deps.clock.after(RETRY_MS, () => {
+      timer = undefined;
+      recheck();
+    });
   }
 
   function recheck(): void {
     const record = deps.record();
     if (stopped || paused || record === undefined || !deps.follows(deps.self) || deps.lost().length > 0)
       return;
+    if (resumption !== undefined || busy.size >= MOST_STEPS) return;
+    // A service that had its turn in an earlier part of this pass may have missed the cause of this call.
+    if (visited.size > 0) retryLater();
     for (const change of [...record.changing, ...unnamed(record)]) {
-      if (busy.has(change.service)) continue;
+      if (busy.has(change.service) || visited.has(change.service)) continue;
+      if (busy.size >= MOST_STEPS) {
+        resumeSoon();
+        return;
+      }
+      visited.add(change.service);
       const { promise, resolve } = Promise.withResolvers<void>();
       busy.set(change.service, promise);
       void execute(change).finally(resolve);
     }
+    visited.clear();
+  }
+
+  /** A step that only waits ends without any event, so a timer continues the pass after the heartbeats. */
+  function resumeSoon(): void {
+    resumption = deps.clock.after(1, () => {
+      resumption = undefined;
+      recheck();
+    });
   }
 
   /**
@@ -329,6 +355,7 @@ export function createRollout(deps: RolloutDeps): Rollout {
     stop() {
       stopped = true;
       timer?.();
+      resumption?.();
     },
   };
 }
