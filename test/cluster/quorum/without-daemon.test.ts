@@ -208,16 +208,28 @@ test('a host is no longer spared once a guest that could fail over is suspended'
   expect(pair.servers()[0]).toBe(1);
 });
 
-test('a host whose daemon dies while DRBD waits for a fence does not block the cluster', async () => {
-  const pair = await started();
-  for (const node of [1, 2]) pair.setBootTime(node, 60_000);
-  pullCords(pair, 1);
-  await pair.run(14_000);
-  pair.kill(2);
-  pair.world.apply({ kind: 'power-on', node: 1 });
-  await pair.run(120_000);
-  expect(pair.servers()).not.toContain(undefined);
-});
+test.each(['its daemon is started', 'the peer takes over'])(
+  'a host whose daemon dies while DRBD waits for a fence keeps its suspended guest until %s',
+  async (remedy) => {
+    const pair = await started();
+    for (const node of [1, 2]) pair.setBootTime(node, 60_000);
+    pullCords(pair, 1);
+    await pair.run(14_000);
+    pair.kill(2);
+    pair.world.apply({ kind: 'power-on', node: 1 });
+    await pair.run(120_000);
+    expect(pair.world.where('service:guest2')).toEqual([2]);
+    if (remedy === 'its daemon is started') pair.world.host(2).startDaemon();
+    else {
+      const command = 'picket drbd use-data --all node1 --confirm-down';
+      expect(JSON.stringify(statusOf(pair.world, 1).conditions)).toContain(command);
+      pullCords(pair, 2);
+      pair.world.apply({ kind: 'follow-advice', node: 1, command });
+    }
+    await pair.until('both guests', () => !pair.servers().includes(undefined), 150_000);
+    expect(pair.losses()).toEqual([1, Number(remedy === 'the peer takes over')]);
+  },
+);
 
 test.each(['its BMC', 'its power'])('a spared host without %s is fenced by timeout', async (lacks) => {
   const pair = await started();
