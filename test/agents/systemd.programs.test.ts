@@ -1,4 +1,5 @@
 /** The `systemd` type against a real systemd. */
+import { readFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { MonitorResult, Operation } from '#src/agents/agent.ts';
 import { agents } from '#src/agents/registry.ts';
@@ -194,6 +195,26 @@ describe('a unit', () => {
     await expect.poll(() => show('picket.service', 'MainPID')).not.toMatch(new RegExp(`^(?:0|${before})$`));
     expect(await show('flushes.service', 'ActiveState')).toBe('deactivating');
     await init.run('touch', '/run/flushed');
+  });
+
+  it('keeps its other processes after a crash while it is masked, with the drop-in of picket.service', async () => {
+    const settings = readFileSync('packaging/masked.conf', 'utf8');
+    for (const line of settings.match(/^\w+=.*/gm) ?? [])
+      expect(readFileSync('packaging/picket.service', 'utf8')).toContain(`\n${line}\n`);
+    const start = 'ExecStart=/bin/sh -c "sleep infinity & echo $$! >/run/resident; exec sleep infinity"';
+    await init.write('masked.service', ['[Service]', start, 'KillMode=process']);
+    const directory = '/run/systemd/system/masked.service.d';
+    await init.run('sh', '-c', `mkdir ${directory} && echo "$0" >${directory}/00.conf`, settings);
+    await init.run('systemctl', 'start', 'masked.service');
+    await expect.poll(() => init.run('cat', '/run/resident')).not.toBe('');
+    await init.run(
+      'sh',
+      '-c',
+      'ln -sf /dev/null /etc/systemd/system/masked.service; systemctl daemon-reload',
+    );
+    await init.run('sh', '-c', 'kill -KILL $(systemctl show --value -p MainPID masked.service)');
+    await expect.poll(() => init.run('systemctl', 'is-active', 'masked.service')).toBe('failed');
+    expect(await init.run('sh', '-c', 'cat /proc/$(cat /run/resident)/comm')).toBe('sleep');
   });
 
   it('with a queued start job is not stopped, even if systemctl fails to cancel the job', async () => {

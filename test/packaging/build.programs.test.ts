@@ -62,6 +62,7 @@ test('the tree contains the required files at the expected paths', () => {
         'usr/share/initramfs-tools/hooks/picket',
         'usr/lib/firewalld/services/picket.xml',
         'usr/lib/systemd/system/picket-backup.timer',
+        'usr/lib/systemd/system/picket.service.d/00-masked.conf',
         'usr/lib/systemd/system/poweroff.target.d/picket.conf',
         'usr/lib/systemd/system/reboot.target.d/picket.conf',
       ],

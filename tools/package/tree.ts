@@ -40,6 +40,8 @@ const PLACES: Readonly<Record<string, string>> = {
   ...UDEV_PLACES,
   'packaging/firewalld': 'usr/lib/firewalld/services',
   ...Object.fromEntries(UNITS.map((unit) => [`packaging/${unit}`, `usr/lib/systemd/system/${unit}`])),
+  // The name sorts first, so that an operator's drop-ins take precedence.
+  'packaging/masked.conf': 'usr/lib/systemd/system/picket.service.d/00-masked.conf',
   'packaging/picket.sysusers': 'usr/lib/sysusers.d/picket.conf',
   ...Object.fromEntries(
     ['README.md', 'CHANGELOG.md', 'ARCHITECTURE.md', 'LICENSE', 'cluster.xml.example', 'docs', 'examples', 'schema'].map(
