@@ -171,12 +171,12 @@ export const WAITS = {
     meaning: 'A host has lost only its daemon, and is not fenced because no service is waiting for that.',
     title: ({ node }) => `${node} has lost its daemon, and is not being fenced`,
     impact: () => 'its services run unmonitored, and no service can be started or moved',
-    render: ({ node }: Named<'node' | 'cause'>) => ({
+    render: ({ node, mayFence }: Named<'node' | 'cause'> & { readonly mayFence: boolean }) => ({
       ends: [
         `${node} rejoins`,
-        `a service is down or suspended, and ${node} is fenced to restore it`,
+        ...(mayFence ? [`a service is down or suspended, and ${node} is fenced to restore it`] : []),
         manual(advise`to start its daemon, run on ${node}: ${startDaemon(node)}`),
-        takeOver(node),
+        ...(mayFence ? [takeOver(node)] : []),
       ],
     }),
   },

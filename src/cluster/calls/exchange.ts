@@ -100,7 +100,10 @@ export function createExchange(
       if (!(reply instanceof Error)) return reply;
       // After an invalid reply the command may have been executed, so it must not be repeated automatically.
       return reply.kind === 'no-response'
-        ? result('AGAIN', `cannot reach the coordinator: ${reply.message}`)
+        ? result(
+            'AGAIN',
+            `cannot reach the coordinator: ${reply.message}. The command may still complete; see picket status`,
+          )
         : result('FAIL', `the coordinator ${reply.clause}; see picket status for the outcome`);
     },
     async answer(from, request) {

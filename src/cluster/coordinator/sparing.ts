@@ -128,7 +128,8 @@ export function createSparing(deps: SparingDeps): (node: NodeId) => string | und
   function awaitsCopies(node: NodeId): boolean {
     const unusable = services.index.on(node).flatMap((service) => {
       if (!startOrder(service).some(({ type }) => type === 'drbd')) return [];
-      const copies = members.map((id) => deps.unready(id, service));
+      const holders = members.filter((id) => isAllowedOn(service, config(), id));
+      const copies = holders.map((id) => deps.unready(id, service));
       // A node that has just joined has not brought up its devices yet.
       return copies.flatMap(({ start, copy }) =>
         start === undefined ? [] : (copy?.fault ?? 'disconnected'),

@@ -35,6 +35,7 @@ export interface FenceStatusInput extends Observation {
   readonly ledger: Ledger;
   /** Wall-clock ms. */
   readonly now: Millis;
+  readonly quorum: { readonly quorate: boolean };
 }
 
 const FALSE_PROOF_WARNING_MS: Millis = 24 * 3_600_000;
@@ -81,7 +82,11 @@ export function powerOnWarnings(input: FenceStatusInput): readonly Condition[] {
 }
 
 /** One warning per node that recently had to be fenced again, because that fence does not repair any damaged data. */
-export function recentFalseProofs({ config, ledger, now }: FenceStatusInput): readonly Condition[] {
+export function recentFalseProofs({
+  config,
+  ledger,
+  now,
+}: Omit<FenceStatusInput, 'quorum'>): readonly Condition[] {
   const recent = fenceRecords(ledger).filter(
     ({ record: { refuted, began, ended } }) =>
       refuted === true && Math.abs(now - (ended ?? began)) < FALSE_PROOF_WARNING_MS,
@@ -132,7 +137,13 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
   };
   if (run?.spared && input.peers.some((peer) => peer.id === id && peer.heartbeat?.unwritable))
     return condition('disk.held', { node: name, since: facts.since });
-  if (run?.spared) return condition('fence.spared', { node: name, since: facts.since, cause: run.lastError });
+  if (run?.spared)
+    return condition('fence.spared', {
+      node: name,
+      since: facts.since,
+      cause: run.lastError,
+      mayFence: input.quorum.quorate,
+    });
   if (fence.length === 0) return condition('fence.no-method', facts);
   if (run === undefined) return condition('fence.running', facts);
   const { lastError: cause, attempts, retryAt, state, helper } = run;

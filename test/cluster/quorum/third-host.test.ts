@@ -153,6 +153,19 @@ describe('a pair with a witness and a third host', () => {
     await untilOn(world, 1, 2);
   });
 
+  test('advises only what works when the daemons of the pair are lost one after the other', async () => {
+    const world = await started(initial(3, { drbd: true }));
+    const spared = (node: number) =>
+      statusOf(world, node).conditions?.find(({ code }) => code === 'fence.spared');
+    world.host(1).killDaemon();
+    await world.run(14_000);
+    expect(spared(2)?.steps.map(commandLine)).toEqual(['systemctl start picket', 'picket fence node1']);
+    world.host(2).killDaemon();
+    await world.run(20_000);
+    expect(spared(3)?.steps.map(commandLine)).toEqual(['systemctl start picket']);
+    expect(places(world)).toEqual(['1', '2']);
+  });
+
   test('relies on no timeout while the third host may follow an independent voter', async () => {
     const world = await started(THREE);
     for (const node of range(3)) world.apply({ kind: 'witness', node, up: false });
