@@ -3,267 +3,44 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
-const BASE = [
-  'host/ports.ts',
-  'host/json.ts',
-  'host/queue.ts',
-  'host/time-slices.ts',
-  'host/usual-path.ts',
-  'conditions/',
-];
-const CORE = [...BASE, 'agents/agent.ts', 'config/', 'wire/'];
-
-/** A path below src -> the paths that it may import, in addition to its own. The longest matching path applies. */
-const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
-  'host/': [],
-  'conditions/': ['host/ports.ts', 'config/elapsed-time.ts'],
-  'conditions/derived/': [...BASE, 'api/types/', 'config/safe-text.ts'],
-  'libvirt/': [
-    'host/ports.ts',
-    'host/changed-host-key.ts',
-    'host/usual-path.ts',
-    'config/xml/tree.ts',
-    'config/secrets/abridged-output.ts',
-  ],
-  'config/': [...BASE, 'agents/agent.ts'],
-  'wire/': [...BASE, 'config/', '../package.json'],
-  'agents/': [...BASE, 'host/link-speed.ts', 'config/', 'libvirt/'],
-  'membership/': CORE,
-  'fencing/': CORE,
-  'fencing/agents/': [...CORE, 'fencing/drivers/'],
-  'fencing/drivers/': CORE,
-  'resources/': CORE,
-  'preflight/': [
-    ...BASE,
-    'host/link-speed.ts',
-    'host/own-storage.ts',
-    'agents/',
-    'config/',
-    'fencing/',
-    'libvirt/',
-    'resources/',
-  ],
-  'api/': [
-    ...BASE,
-    'config/',
-    'wire/version.ts',
-    'preflight/host-facts.ts',
-    'preflight/guests/guest-types.ts',
-    '../docs/openapi.json',
-  ],
-  'views/': [
-    ...BASE,
-    'api/types/',
-    'config/',
-    'preflight/drbd/peer-timeout.ts',
-    'preflight/drbd/resync-rate.ts',
-    'preflight/host-facts.ts',
-    'preflight/host-problems.ts',
-    'preflight/storage-problems.ts',
-    'preflight/guests/guest-types.ts',
-  ],
-  'views/web/': [
-    ...BASE,
-    'api/types/',
-    'config/',
-    'views/',
-    'reporting/alerts/planned-work.ts',
-    'reporting/status/last-failover.ts',
-    'cluster/ledger/records.ts',
-    'resources/rules/memory.ts',
+/**
+ * The entries of each directory, from the bottom up. A file may import only from its own entry and from earlier ones, and
+ * entries in the same string never import each other. `host` is late, so that all code before it can use only ports.
+ */
+const LAYERS: Readonly<Record<string, readonly string[]>> = {
+  '': [
+    'base',
+    'libvirt',
+    'conditions',
+    'config',
+    'drbd',
+    'wire',
+    'api',
+    'membership fencing resources agents',
+    'preflight',
+    'cluster',
+    'views',
+    'reporting',
+    'sim',
+    'host',
+    'admin',
+    'apps',
   ],
   'cluster/': [
-    ...CORE,
-    'agents/carrier.ts',
-    'api/types/',
-    'api/operation.ts',
-    'api/operations.ts',
-    'api/problem.ts',
-    'libvirt/',
-    'preflight/disks/',
-    'preflight/drbd/copy-nodes.ts',
-    'preflight/drbd/stranded-copies.ts',
-    'preflight/guests/',
-    'preflight/host-facts.ts',
-    'preflight/paths.ts',
-    'preflight/provided.ts',
-    'preflight/service-fitness.ts',
-    'membership/',
-    'fencing/',
-    'resources/',
-  ],
-  'reporting/': [
-    ...CORE,
-    'api/metrics/',
-    'api/types/',
-    'api/operation.ts',
-    'api/operations.ts',
-    'libvirt/',
-    'preflight/',
-    'membership/',
-    'fencing/',
-    'resources/',
-    'cluster/',
-  ],
-  'sim/': [
-    ...CORE,
-    'agents/',
-    'api/types/',
-    'preflight/places.ts',
-    'preflight/service-fitness.ts',
-    'membership/',
-    'fencing/',
-    'resources/',
-    'cluster/',
-    'reporting/',
-    'views/status/check.ts',
-  ],
-  'apps/daemon/': [''],
-  'apps/witness/': ['host/', 'config/', 'wire/', 'membership/witness/', 'apps/cli/version.ts'],
-  'apps/report/': [
-    ...BASE,
-    'agents/agent.ts',
-    'api/types/',
-    'config/',
-    'fencing/agents/',
-    'fencing/drivers/',
-    'reporting/status/last-failover.ts',
-    'views/columns.ts',
-  ],
-  'apps/setup/': [
-    ...BASE,
-    'agents/interfaces.ts',
-    'agents/umbrella-unit.ts',
-    'api/types/',
-    'config/',
-    'fencing/agents/',
-    'fencing/drivers/',
-    'fencing/watchdog-suitability.ts',
-    'host/watchdog-driver.ts',
-    'cluster/fence-devices/',
-    'preflight/drbd/copy-nodes.ts',
-    'preflight/drbd/stranded-copies.ts',
-    'preflight/link-use.ts',
-    'wire/witness-key-file.ts',
-  ],
-  // Only the CLI imports the storage commands, so they cannot affect a failover.
-  'apps/storage/': [
-    ...BASE,
-    'host/link-speed.ts',
-    'host/remote/port.ts',
-    'agents/drbd/holders.ts',
-    'agents/drbd/status-text.ts',
-    'agents/mapped/block-device.ts',
-    'api/client.ts',
-    'api/client-error.ts',
-    'api/types/',
-    'config/',
-    'libvirt/',
-    'preflight/drbd/',
-    'wire/checksum.ts',
-    'apps/setup/remove-service.ts',
-    'preflight/guests/console-passwords.ts',
-    'preflight/link-use.ts',
-  ],
-  'apps/backup/': [
-    ...BASE,
-    'host/',
-    'api/client.ts',
-    'api/client-error.ts',
-    'api/types/',
-    'config/',
-    'libvirt/',
-    'apps/storage/',
-    'agents/registry.ts',
-    'agents/drbd/status-text.ts',
-    'agents/vm/',
-    'agents/mapped/block-device.ts',
-    'agents/mapped/mount-table.ts',
-    'apps/setup/remove-service.ts',
-    'preflight/disks/identity.ts',
-    'preflight/mounts.ts',
-    'preflight/provided.ts',
-    'preflight/resource-requirements.ts',
-    'preflight/guests/console-passwords.ts',
-    'preflight/guests/firmware-state.ts',
-    'resources/rules/dependents.ts',
-    'wire/checksum.ts',
-  ],
-  // The CLI reaches the daemon through the API. Only commands that work without a daemon need the rest.
-  'apps/cli/': [
-    ...BASE,
-    'api/',
-    'config/',
-    'wire/version.ts',
-    'wire/witness-key-file.ts',
-    'host/',
-    'agents/registry.ts',
-    'agents/vm/settings.ts',
-    'agents/vm/viewer-command.ts',
-    'libvirt/',
-    'preflight/',
-    'resources/node/',
-    'views/',
-    'sim/whatif/',
-    'apps/report/',
-    'apps/setup/',
-    'apps/storage/',
-    'apps/backup/',
-  ],
-  'apps/web/': [
-    ...BASE,
-    'host/',
-    'api/',
-    'config/',
-    'wire/version.ts',
-    'wire/checksum.ts',
-    'agents/registry.ts',
-    'agents/vm/viewer-command.ts',
-    'libvirt/host-uri.ts',
-    'views/',
-    'apps/cli/',
-  ],
-  // This code runs in the browser.
-  'apps/web/page/': ['views/web/model.ts'],
-};
-
-/** A directory of src/cluster -> the siblings that it may import, in addition to `base`. node.ts and `wiring` connect them. */
-const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
-  health: ['ledger'],
-  services: ['ledger'],
-  'fence-devices': ['ledger'],
-  config: ['ledger', 'services'],
-  fencing: ['ledger', 'fence-devices'],
-  quorum: ['ledger', 'fencing'],
-  disks: ['ledger'],
-  lockspaces: ['ledger'],
-  guests: ['ledger', 'disks', 'services', 'fence-devices', 'config', 'reporter'],
-  reporter: ['ledger', 'services', 'config', 'fence-devices', 'fencing'],
-  events: ['ledger', 'services', 'config', 'fencing'],
-  operations: [
-    'health',
+    'base',
     'ledger',
-    'services',
-    'config',
-    'reporter',
-    'fence-devices',
-    'fencing',
-    'quorum',
-    'lockspaces',
+    'health services fence-devices disks lockspaces',
+    'config fencing',
+    'quorum reporter events',
+    'guests operations',
+    'coordinator',
+    'commands calls',
+    'drbd',
+    'wiring',
+    'node.ts',
   ],
-  coordinator: ['ledger', 'health', 'services', 'config', 'fencing', 'quorum', 'operations'],
-  commands: ['ledger', 'services', 'fencing', 'reporter', 'operations', 'coordinator'],
-  drbd: ['ledger', 'fencing', 'commands'],
-  calls: ['ledger', 'services', 'fencing', 'lockspaces', 'coordinator'],
+  'admin/': ['import', 'setup report', 'storage', 'backup'],
 };
-
-/** Exceptions: imports that the table above would allow. */
-const MUST_NOT_IMPORT: readonly (readonly [from: string, to: string])[] = [
-  ['apps/daemon/', 'apps/storage/'],
-  ['apps/daemon/', 'apps/backup/'],
-  ['resources/node/', 'resources/rules/'],
-  ['resources/rules/', 'resources/node/'],
-];
 
 /** A path prefix below src -> the Node.js modules that it may use. `*` allows all, and `IO_PACKAGES`. The first match applies. */
 const MAY_USE: Readonly<Record<string, readonly string[]>> = {
@@ -275,13 +52,13 @@ const MAY_USE: Readonly<Record<string, readonly string[]>> = {
   // The demo simulates two hosts. This prefix also matches cli/demo.ts.
   'apps/cli/demo': ['*'],
   'apps/cli/': ['node:path', 'node:readline', 'node:util'],
-  'apps/storage/images/qcow.ts': ['node:zlib'],
-  'apps/storage/copies/firmware-files.ts': ['node:path', 'node:zlib'],
-  'apps/storage/': ['node:path'],
-  'apps/backup/restore/': ['node:path'],
-  'apps/backup/snapshot/': [],
+  'admin/storage/images/qcow.ts': ['node:zlib'],
+  'admin/storage/copies/firmware-files.ts': ['node:path', 'node:zlib'],
+  'admin/storage/': ['node:path'],
+  'admin/backup/restore/': ['node:path'],
+  'admin/backup/snapshot/': [],
   // A backup streams whole disks through local files, sockets and programs.
-  'apps/backup/': ['*'],
+  'admin/backup/': ['*'],
   'api/': ['node:http', 'node:stream'],
   'wire/': ['node:crypto'],
   'fencing/drivers/ipmi/lan/': ['node:crypto'],
@@ -291,7 +68,7 @@ const IO_PACKAGES = ['execa', 'pino'];
 /** Only this code may read clocks, set timers or generate random numbers. All other code receives ports. */
 const WORLDLY = ['host/', 'apps/daemon/', 'apps/web/page/main.tsx'];
 /** Only command-line tools and standalone programs may also access `process`. */
-const PROGRAMS = ['apps/cli/', 'apps/backup/open.ts', 'apps/witness/', 'apps/web/picket-web.ts'];
+const PROGRAMS = ['apps/cli/', 'admin/backup/open.ts', 'apps/witness/', 'apps/web/picket-web.ts'];
 const CLOCKS = /\bDate\.now\b|\bnew Date\(\)|\bperformance\.now\b|\bprocess\.hrtime\b|\bnode:perf_hooks\b/;
 const TIMERS =
   /(?<![.\w])(?:globalThis\.)?set(?:Timeout|Interval|Immediate)\(|\bnode:timers\b|\bAbortSignal\.timeout\b/;
@@ -316,14 +93,14 @@ const MAY_BLOCK: Readonly<Record<string, string>> = {
   'host/memory-files.ts':
     'closeSync fchmodSync lstatSync openSync readFileSync readdirSync renameSync statfsSync trySync unlinkSync writeFileSync',
   // The daemon accesses only the runtime directory. The other calls run in the resident processes.
-  'host/resident-process.ts':
+  'host/watchdog/resident-process.ts':
     'Atomics.wait closeSync fstatSync openSync readFileSync readSync writeFileSync writeSync',
-  'host/reset-timer.ts': 'fstatSync openSync readFileSync readSync statSync writeSync',
-  'host/watchdog-feeder.ts': 'node:child_process openSync readFileSync readSync writeSync',
+  'host/watchdog/reset-timer.ts': 'fstatSync openSync readFileSync readSync statSync writeSync',
+  'host/watchdog/watchdog-feeder.ts': 'node:child_process openSync readFileSync readSync writeSync',
   // /proc, sysfs and configfs.
   'host/lock-manager.ts': 'existsSync mkdirSync readdirSync rmdirSync writeFileSync',
   'host/process-table.ts': 'readFileSync readdirSync',
-  'host/watchdog-driver.ts': 'existsSync readFileSync',
+  'host/watchdog/watchdog-driver.ts': 'existsSync readFileSync',
   // Only at startup and on exit.
   'apps/daemon/lock-code.ts': 'readFileSync',
   'host/log-sink.ts': 'Atomics.wait fstatSync writeFileSync',
@@ -368,9 +145,23 @@ function isBelow(path: string, prefixes: readonly string[]): boolean {
   return prefixes.some((prefix) => path.startsWith(prefix));
 }
 
-function ownerOf(path: string): string | undefined {
-  const matches = Object.keys(MAY_IMPORT).filter((prefix) => path.startsWith(prefix));
-  return matches.sort((a, b) => b.length - a.length)[0];
+function entryOf(path: string, directory: string): string | undefined {
+  return path.startsWith(directory) ? path.slice(directory.length).split('/')[0] : undefined;
+}
+
+function pointsUpward(from: string, to: string): boolean {
+  return Object.entries(LAYERS).some(([directory, layers]) => {
+    const [own, other] = [entryOf(from, directory), entryOf(to, directory)];
+    const rank = (entry: string): number => layers.findIndex((layer) => layer.split(' ').includes(entry));
+    if (own === undefined || other === undefined || own === other) return false;
+    return rank(other) < 0 || rank(other) >= rank(own);
+  });
+}
+
+function importsOf(source: Source): readonly string[] {
+  return source.imports
+    .flatMap((name) => target(source, name) ?? [])
+    .filter((path) => !path.endsWith('.json'));
 }
 
 /** The imported file below src, or undefined for a package or a Node.js module. */
@@ -393,35 +184,29 @@ function importedBy(program: string): readonly Source[] {
 }
 
 describe('the architecture', () => {
-  it('covers every file of src', () => {
-    expect(sources.length).toBeGreaterThan(0);
-    expect(sources.map(({ path }) => path).filter((path) => ownerOf(path) === undefined)).toEqual([]);
-  });
-
   it('lets dependencies point downward only', () => {
-    const upward = broken((source) => {
-      const own = ownerOf(source.path) ?? '';
-      const allowed = [own, ...(MAY_IMPORT[own] ?? [])];
-      const forbidden = MUST_NOT_IMPORT.filter(([from]) => source.path.startsWith(from)).map(([, to]) => to);
-      return source.imports
-        .flatMap((name) => target(source, name) ?? [])
-        .filter((path) => !isBelow(path, allowed) || isBelow(path, forbidden));
-    });
-    expect(upward).toEqual([]);
+    expect(sources.length).toBeGreaterThan(0);
+    expect(broken((source) => importsOf(source).filter((path) => pointsUpward(source.path, path)))).toEqual(
+      [],
+    );
   });
 
-  it('lets dependencies between the directories of src/cluster point one way', () => {
-    const upward = broken((source) => {
-      const [top, own = '', file] = source.path.split('/');
-      if (top !== 'cluster' || file === undefined || own === 'wiring') return [];
-      const allowed = [own, 'base', ...(CLUSTER_MAY_IMPORT[own] ?? [])].map(
-        (directory) => `cluster/${directory}/`,
-      );
-      return source.imports
-        .flatMap((name) => target(source, name) ?? [])
-        .filter((path) => path.startsWith('cluster/') && !allowed.some((prefix) => path.startsWith(prefix)));
+  it('keeps the rules of resources and their execution apart', () => {
+    const sideOf = (path: string) => /^resources\/(rules|node)\//.exec(path)?.[1];
+    const crossing = broken((source) => {
+      const own = sideOf(source.path);
+      return own === undefined ? [] : importsOf(source).filter((path) => (sideOf(path) ?? own) !== own);
     });
-    expect(upward).toEqual([]);
+    expect(crossing).toEqual([]);
+  });
+
+  it('gives the browser only the model of the page', () => {
+    const foreign = broken((source) =>
+      source.path.startsWith('apps/web/page/')
+        ? importsOf(source).filter((path) => !isBelow(path, ['apps/web/page/', 'views/web/model.ts']))
+        : [],
+    );
+    expect(foreign).toEqual([]);
   });
 
   it('keeps the reporting code out of picketd, and the running core out of the reporter', () => {
@@ -429,7 +214,9 @@ describe('the architecture', () => {
       importedBy(`apps/daemon/${program}.ts`)
         .map(({ path }) => path)
         .filter((path) => isBelow(path, prefixes));
-    expect(among('picketd', ['reporting/', 'views/', 'cluster/node.ts'])).toEqual(['cluster/node.ts']);
+    expect(among('picketd', ['views/', 'reporting/', 'sim/', 'admin/', 'cluster/node.ts'])).toEqual([
+      'cluster/node.ts',
+    ]);
     expect(among('picket-reporter', ['cluster/node.ts', 'cluster/wiring/', 'reporting/runner.ts'])).toEqual([
       'reporting/runner.ts',
     ]);
@@ -528,7 +315,16 @@ describe('every file of src', () => {
       new RegExp(`\\.(?:test|exec)\\([\\w.]*\\b${message}\\)`),
       /[!=]== '[^'\n]*\w \w[^'\n]*'/,
     );
-    const daemon = ['agents/', 'cluster/', 'conditions/', 'fencing/', 'membership/', 'resources/'];
+    const daemon = [
+      'agents/',
+      'cluster/',
+      'conditions/',
+      'drbd/',
+      'fencing/',
+      'membership/',
+      'resources/',
+      'views/derived/',
+    ];
     const found = broken(({ path, text }) =>
       isBelow(path, daemon) && path !== 'conditions/legacy.ts'
         ? (withoutComments(text).match(matching) ?? [])
@@ -543,14 +339,14 @@ describe('every file of src', () => {
       // The errors of libvirt and of the XML parser.
       'src/cluster/guests/edit-rules.ts: message.matchAll(',
       'src/cluster/guests/edit-rules.ts: message.replace(',
-      // An errno code.
-      'src/conditions/derived/redundancy.ts: why?.includes(',
       // `mentions` searches for a name, not for a phrase.
       'src/conditions/format.ts: message.split(',
       // The output of a fence agent.
       'src/fencing/agents/check-agents.ts: .test(reason)',
       // This tests for a resource ID, so that the message does not name the resource twice.
       'src/resources/node/subtree-recovery.ts: why.startsWith(',
+      // An errno code.
+      'src/views/derived/redundancy.ts: why?.includes(',
     ]);
   });
 

@@ -1,9 +1,9 @@
 /** A worker process for `npm run sim`. It receives a seed, runs that random scenario, and returns the outcome. */
-import { runCalmScenario } from '#src/sim/pair/calm.ts';
-import { randomSequence } from '#src/sim/pair/sequences/random.ts';
-import { runSequence } from '#src/sim/pair/sequences/run.ts';
-import { randomSimulation } from '#src/sim/scenario/random.ts';
-import { type Outcome, runSimulation } from '#src/sim/scenario/run.ts';
+import { runCalmScenario } from '#test/simulator/pair/calm.ts';
+import { randomSequence } from '#test/simulator/pair/sequences/random.ts';
+import { runSequence } from '#test/simulator/pair/sequences/run.ts';
+import { randomSimulation } from '#test/simulator/scenario/random.ts';
+import { type Outcome, runSimulation } from '#test/simulator/scenario/run.ts';
 import { initXml } from './sim/init-config.ts';
 import type { Asked, SeedResult } from './sim/seeds.ts';
 

@@ -15,7 +15,7 @@
  * invalid arguments.
  */
 import { parseArgs } from 'node:util';
-import { SequenceError } from '#src/sim/pair/sequences/sequence.ts';
+import { SequenceError } from '#test/simulator/pair/sequences/sequence.ts';
 import { runFiles } from './sim/files.ts';
 import { runReadiness } from './sim/readiness.ts';
 import { runSeeds, WrongArguments } from './sim/seeds.ts';

@@ -2,7 +2,7 @@
 import { cp } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { resyncOptions } from '#src/preflight/drbd/resync-rate.ts';
+import { resyncOptions } from '#src/drbd/resync-rate.ts';
 import { must } from '#test/lab/run.ts';
 import type { VmLab } from '#test/vm/lab.ts';
 import { cable } from '#test/vm/network.ts';

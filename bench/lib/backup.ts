@@ -1,7 +1,7 @@
 /** The hosts and the measurements of bench:backup. */
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { MIB } from '#src/apps/storage/values.ts';
+import { MIB } from '#src/admin/storage/values.ts';
 import { PICKET_WITH_POOL } from '#test/lab/cloud/hosts.ts';
 import { domainXml } from '#test/lab/guest/guest.ts';
 import { addDisk, installLibvirt, libvirtMissing } from '#test/lab/libvirt.ts';

@@ -1,10 +1,11 @@
 /** The nodes of bench:reporting. They use real sockets on loopback, but run no programs, and their guests exist only in memory. */
-import type { Agent, Operation, OperationResult } from '#src/agents/agent.ts';
 import { createRegistry } from '#src/agents/registry.ts';
+import type { Commands } from '#src/base/ports.ts';
 import { createConfigStore } from '#src/cluster/base/config-store.ts';
 import { createEventLog, type EventLog } from '#src/cluster/base/event-log.ts';
 import { trialsKey } from '#src/cluster/ledger/trial-records.ts';
 import { Node } from '#src/cluster/node.ts';
+import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
@@ -13,7 +14,6 @@ import { createCommands } from '#src/host/commands.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
 import { createFiles } from '#src/host/files.ts';
 import { createLog } from '#src/host/log.ts';
-import type { Commands } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { createSessions } from '#src/host/sessions.ts';
 import { createDurableDirectory } from '#src/membership/durable-directory.ts';

@@ -1,9 +1,8 @@
 /** Attribute helpers for agents. Parsing is lenient because the configuration has already been validated. */
-
-import { parseDuration } from '#src/config/duration.ts';
-import { abridgedOutput } from '#src/config/secrets/abridged-output.ts';
-import { quotedOutput } from '#src/config/secrets/quoted-output.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { parseDuration } from '#src/base/duration.ts';
+import type { Millis } from '#src/base/ports.ts';
+import { abridgedOutput } from '#src/base/secrets/abridged-output.ts';
+import { quotedOutput } from '#src/base/secrets/quoted-output.ts';
 
 export type Attributes = Readonly<Record<string, string>>;
 

@@ -2,7 +2,7 @@
  * Carrier detection for the guests' networks, `<health carrier="..."/>` and service addresses. A bridge has carrier if any
  * of its ports does, and a guest's tap device always does. For a bridge, only the uplink ports are therefore considered.
  */
-import { type Files, GUEST_PORT, readText, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Files, GUEST_PORT, readText, readTextOrEmpty } from '#src/base/ports.ts';
 
 const NET_DIRECTORY = '/sys/class/net';
 const LOWER = 'lower_';

@@ -1,8 +1,7 @@
 /** The environment in which agents run programs: nothing is inherited from the daemon. */
-
-import type { CommandOutcome } from '#src/host/ports.ts';
-import { USUAL_PATH } from '#src/host/usual-path.ts';
-import type { Operation } from './agent.ts';
+import type { CommandOutcome } from '#src/base/ports.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
+import type { Operation } from '#src/config/agent.ts';
 
 /** The system PATH, the C locale, and variables that identify the resource. */
 export function agentEnvironment(operation: Operation): Readonly<Record<string, string>> {

@@ -1,7 +1,7 @@
 /** This host's network interfaces and their addresses, from `ip -json address`. See ip-address(8). */
-import { canonicalIp } from '#src/config/addresses/address.ts';
-import { parseJson } from '#src/host/json.ts';
-import type { Operation } from './agent.ts';
+import { canonicalIp } from '#src/base/address.ts';
+import { parseJson } from '#src/base/json.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { runProgram } from './environment.ts';
 
 export interface Interface {

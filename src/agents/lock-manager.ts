@@ -1,6 +1,6 @@
 /** Support for resources that use the kernel's lock manager (DLM), which either picketd or dlm_controld controls. */
-import { MANAGED_BY_CONTROLD, type Millis, pause, readTextOrEmpty } from '#src/host/ports.ts';
-import type { Agent, Operation } from './agent.ts';
+import { MANAGED_BY_CONTROLD, type Millis, pause, readTextOrEmpty } from '#src/base/ports.ts';
+import type { Agent, Operation } from '#src/config/agent.ts';
 import { runProgram } from './environment.ts';
 
 /** The node addresses configured in the kernel, starting with the local one. */

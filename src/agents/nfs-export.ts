@@ -2,8 +2,8 @@
  * The nfsexport type: a container for `nfsclient` resources. It starts the kernel's NFS server but never stops it,
  * because other services may have exports. createSharing records which services use the resource.
  */
-import { HostError, readText } from '#src/host/ports.ts';
-import type { Agent, AgentTiming, MonitorResult, Operation, OperationResult } from './agent.ts';
+import { HostError, readText } from '#src/base/ports.ts';
+import type { Agent, AgentTiming, MonitorResult, Operation, OperationResult } from '#src/config/agent.ts';
 import { attribute, NFS_LOCK, needless } from './mapped/attribute-kinds.ts';
 import { EXPORT_FSID, EXPORT_PATH } from './mapped/nfs.ts';
 import { recheck } from './recheck.ts';

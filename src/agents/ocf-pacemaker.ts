@@ -1,6 +1,6 @@
 /** Warns about OCF agents and modes that depend on Pacemaker. The lists follow the source of resource-agents 4.12. */
+import type { AttributeFinding } from '#src/config/agent.ts';
 import { parseFlag } from '#src/config/reading/attribute-values.ts';
-import type { AttributeFinding } from './agent.ts';
 import type { Attributes } from './attributes.ts';
 import { doubtful } from './mapped/attribute-kinds.ts';
 

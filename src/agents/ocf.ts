@@ -1,10 +1,9 @@
 /** The `ocf` type: runs any OCF resource agent, using the same calling convention as Pacemaker. */
-
 import { attribute } from '#src/agents/mapped/attribute-kinds.ts';
+import { parseDuration } from '#src/base/duration.ts';
+import type { CommandOutcome, Millis } from '#src/base/ports.ts';
+import { descendants, readTree } from '#src/base/xml/tree.ts';
 import { type Distribution, installCommand, readDistribution } from '#src/conditions/packages.ts';
-import { parseDuration } from '#src/config/duration.ts';
-import { descendants, readTree } from '#src/config/xml/tree.ts';
-import type { CommandOutcome, Millis } from '#src/host/ports.ts';
 import type {
   Agent,
   AgentTiming,
@@ -13,7 +12,7 @@ import type {
   Operation,
   OperationResult,
   Unable,
-} from './agent.ts';
+} from '#src/config/agent.ts';
 import { type Attributes, lastLine } from './attributes.ts';
 import { agentEnvironment } from './environment.ts';
 import { instanceName } from './instance.ts';

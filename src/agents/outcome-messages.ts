@@ -1,7 +1,7 @@
 /** Converts the outcome of a program into a one-line message or an operation result. */
-import { durationText } from '#src/config/elapsed-time.ts';
-import { type CommandOutcome, HostError, type Millis } from '#src/host/ports.ts';
-import type { MonitorResult, OperationResult } from './agent.ts';
+import { durationText } from '#src/base/elapsed-time.ts';
+import { type CommandOutcome, HostError, type Millis } from '#src/base/ports.ts';
+import type { MonitorResult, OperationResult } from '#src/config/agent.ts';
 import { lastLine } from './attributes.ts';
 
 export type Exited = Extract<CommandOutcome, { readonly kind: 'exited' }>;

@@ -1,7 +1,7 @@
 /** Runs the `check` command of a `process` resource, which verifies that the running program is healthy. */
-import { durationText } from '#src/config/elapsed-time.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
-import type { MonitorResult, Operation, OperationResult } from './agent.ts';
+import { durationText } from '#src/base/elapsed-time.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
+import type { MonitorResult, Operation, OperationResult } from '#src/config/agent.ts';
 import { variablesOf } from './attributes.ts';
 import { agentEnvironment } from './environment.ts';
 import { explainOutcome, healthOf, lastOutput } from './outcome-messages.ts';

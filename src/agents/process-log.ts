@@ -1,6 +1,6 @@
 /** Rotates the logs of `process` resources, and reads them to explain a failed start. */
-import { afterPeriod, type Cancel, type Host, HostError, type Millis } from '#src/host/ports.ts';
-import type { Operation } from './agent.ts';
+import { afterPeriod, type Cancel, type Host, HostError, type Millis } from '#src/base/ports.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { lastLine } from './attributes.ts';
 import { instanceName } from './instance.ts';
 import { processDirectory } from './process-record.ts';

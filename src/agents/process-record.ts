@@ -5,9 +5,8 @@
  * record, regardless of when the daemon is killed. An unparsable record was only partly written, so its command never
  * ran.
  */
-
-import { type ProcessId, readText } from '#src/host/ports.ts';
-import type { Operation } from './agent.ts';
+import { type ProcessId, readText } from '#src/base/ports.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { instanceName } from './instance.ts';
 
 /** The record is a copy of /proc/PID/stat. The operation marker is unset (see src/resources/node/process-marks.ts). */

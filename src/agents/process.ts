@@ -2,10 +2,9 @@
  * The `process` type: starts and supervises a program that has no agent of its own. The program runs in its own process
  * group and outlives the daemon. It is stopped only when the whole group has exited.
  */
-
 import { attribute } from '#src/agents/mapped/attribute-kinds.ts';
-import { durationText } from '#src/config/elapsed-time.ts';
-import { type Clock, errorMessage, type Millis, type ProcessId, pause } from '#src/host/ports.ts';
+import { durationText } from '#src/base/elapsed-time.ts';
+import { type Clock, errorMessage, type Millis, type ProcessId, pause } from '#src/base/ports.ts';
 import type {
   Agent,
   AgentTiming,
@@ -13,7 +12,7 @@ import type {
   MonitorResult,
   Operation,
   OperationResult,
-} from './agent.ts';
+} from '#src/config/agent.ts';
 import { durationOf } from './attributes.ts';
 import { catchHostError, failed } from './outcome-messages.ts';
 import { CHECK_TIMEOUT_MS, processEnvironment, runCheck, untilHealthy } from './process-check.ts';

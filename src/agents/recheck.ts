@@ -1,6 +1,6 @@
 /** Confirms a failure that is often only brief, such as the loss of a link, before it causes a recovery. */
-import { type Millis, pause } from '#src/host/ports.ts';
-import type { MonitorResult, Operation } from './agent.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
+import type { MonitorResult, Operation } from '#src/config/agent.ts';
 
 const GRACE_MS: Millis = 5_000;
 const POLL_MS: Millis = 500;

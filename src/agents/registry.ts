@@ -1,5 +1,5 @@
 /** The resource types that this release supports. */
-import type { Agent, AgentRegistry } from './agent.ts';
+import type { Agent, AgentRegistry } from '#src/config/agent.ts';
 import { createDrbdAgent } from './drbd/drbd.ts';
 import { detectingForeignMounts } from './mapped/foreign-mounts.ts';
 import { detectingReadOnly } from './mapped/read-only.ts';

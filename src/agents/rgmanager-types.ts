@@ -1,5 +1,5 @@
 /** Maps the rgmanager resource types to the agents that implement them. */
-import type { Agent, Operation } from './agent.ts';
+import type { Agent, Operation } from '#src/config/agent.ts';
 import { isDlmControldInUse, withLockManager } from './lock-manager.ts';
 import { withLink } from './mapped/address-agent.ts';
 import { IP } from './mapped/addresses.ts';

@@ -1,5 +1,5 @@
 /** The samba (RHEL 6) and smb (RHEL 5) types, which run the distribution's Samba as a systemd unit. */
-import type { Agent, AttributeFinding, Operation } from './agent.ts';
+import type { Agent, AttributeFinding, Operation } from '#src/config/agent.ts';
 import type { Attributes } from './attributes.ts';
 import { attribute, ignored, needless, refused, SERVICE_NAME, wrong } from './mapped/attribute-kinds.ts';
 import { given } from './mapped/mapped-type.ts';

@@ -1,5 +1,5 @@
 /** The `script` type: an LSB-style init script that accepts start, stop and status. */
-import type { CommandOutcome } from '#src/host/ports.ts';
+import type { CommandOutcome } from '#src/base/ports.ts';
 import type {
   Agent,
   AgentTiming,
@@ -7,7 +7,7 @@ import type {
   MonitorResult,
   Operation,
   OperationResult,
-} from './agent.ts';
+} from '#src/config/agent.ts';
 import { agentEnvironment } from './environment.ts';
 import { instanceName } from './instance.ts';
 import { attribute, needless } from './mapped/attribute-kinds.ts';

@@ -1,5 +1,5 @@
 /** A resource that consists of several agents run in sequence, such as a listener and its database. */
-import type { Agent, AgentTiming, MonitorResult, Operation, OperationResult } from './agent.ts';
+import type { Agent, AgentTiming, MonitorResult, Operation, OperationResult } from '#src/config/agent.ts';
 
 /** Starts `parts` in order and stops them in reverse. The new agent has the type and the attributes of the first. */
 export function createSequence(parts: readonly [Agent, ...Agent[]]): Agent {

@@ -4,9 +4,9 @@
  * reports "not running", but the address returns with the interface, and then two hosts have it. The host's own
  * addresses are never assigned to a service or removed with one.
  */
-import { ADDRESS_AGENTS, canonicalIp } from '#src/config/addresses/address.ts';
-import { HostError } from '#src/host/ports.ts';
-import type { Agent, MonitorResult, Operation, OperationResult } from './agent.ts';
+import { ADDRESS_AGENTS, canonicalIp } from '#src/base/address.ts';
+import { HostError } from '#src/base/ports.ts';
+import type { Agent, MonitorResult, Operation, OperationResult } from '#src/config/agent.ts';
 import { type Interface, type InterfaceAddress, readInterfaces, runIp } from './interfaces.ts';
 import { catchHostError, explainOutcome, failed } from './outcome-messages.ts';
 

@@ -2,10 +2,9 @@
  * Reference counting for resources that several services on a node share, such as a cluster file system. The first user
  * starts the resource and the last one stops it. Users are recorded in the run directory, which outlives the daemon.
  */
-
-import { HostError } from '#src/host/ports.ts';
-import { createKeyedQueue } from '#src/host/queue.ts';
-import type { Agent, Operation, OperationResult } from './agent.ts';
+import { HostError } from '#src/base/ports.ts';
+import { createKeyedQueue } from '#src/base/queue.ts';
+import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
 import type { Attributes } from './attributes.ts';
 import { instanceName } from './instance.ts';
 import { catchHostError } from './outcome-messages.ts';

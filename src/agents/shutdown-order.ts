@@ -5,8 +5,8 @@
  * picket.service itself would keep the daemon down while the unit restarts. The drop-in is removed before Picket stops
  * the unit, because that stop would otherwise wait for Picket to exit.
  */
-import { HostError } from '#src/host/ports.ts';
-import type { Operation } from './agent.ts';
+import { HostError } from '#src/base/ports.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { callSystemctl, systemctlReason } from './systemctl.ts';
 
 /** A reboot clears this directory, as required. It does not exist unless systemd is PID 1. */

@@ -1,7 +1,7 @@
 /** Runs systemctl and describes its failures. */
-import { abridgedOutput } from '#src/config/secrets/abridged-output.ts';
-import type { CommandOutcome, Millis } from '#src/host/ports.ts';
-import type { Operation } from './agent.ts';
+import type { CommandOutcome, Millis } from '#src/base/ports.ts';
+import { abridgedOutput } from '#src/base/secrets/abridged-output.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { runProgram } from './environment.ts';
 import { explainOutcome } from './outcome-messages.ts';
 

@@ -1,7 +1,7 @@
 /** Interprets the output of `systemctl show`. The properties are documented in org.freedesktop.systemd1(5). */
-import { parseDuration } from '#src/config/duration.ts';
-import type { Millis } from '#src/host/ports.ts';
-import type { MonitorResult } from './agent.ts';
+import { parseDuration } from '#src/base/duration.ts';
+import type { Millis } from '#src/base/ports.ts';
+import type { MonitorResult } from '#src/config/agent.ts';
 
 export const SHOWN = [
   'Id',

@@ -1,5 +1,5 @@
 /** The `systemd` type: a systemd unit that Picket starts and stops. */
-import { type Millis, pause, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Millis, pause, readTextOrEmpty } from '#src/base/ports.ts';
 import type {
   Agent,
   AgentTiming,
@@ -7,7 +7,7 @@ import type {
   MonitorResult,
   Operation,
   OperationResult,
-} from './agent.ts';
+} from '#src/config/agent.ts';
 import { attribute } from './mapped/attribute-kinds.ts';
 import { catchHostError, failed } from './outcome-messages.ts';
 import { removeShutdownOrdering, stopAfterPicket } from './shutdown-order.ts';

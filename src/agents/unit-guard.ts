@@ -2,10 +2,9 @@
  * Makes systemd refuse to start a managed unit without a permit (unit-permit.ts), whatever requests the start. The
  * drop-ins are in /etc so that they also apply at boot. The package removes them (packaging/package/functions.sh).
  */
-
-import { type Commands, type Files, HostError, type Log, readText } from '#src/host/ports.ts';
-import { USUAL_PATH } from '#src/host/usual-path.ts';
-import type { ManagedUnits } from './agent.ts';
+import { type Commands, type Files, HostError, type Log, readText } from '#src/base/ports.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
+import type { ManagedUnits } from '#src/config/agent.ts';
 import { systemctlReason } from './systemctl.ts';
 import { grantPermit, isUnitName, permitPath, revokePermit } from './unit-permit.ts';
 

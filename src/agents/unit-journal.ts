@@ -1,9 +1,8 @@
 /** Quotes the journal of a failed unit, because systemd's own messages rarely name the cause. */
-
-import { abridgedOutput } from '#src/config/secrets/abridged-output.ts';
-import { quotedOutput } from '#src/config/secrets/quoted-output.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
-import type { Operation } from './agent.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
+import { abridgedOutput } from '#src/base/secrets/abridged-output.ts';
+import { quotedOutput } from '#src/base/secrets/quoted-output.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { runProgram } from './environment.ts';
 
 const MAX_LINES = 4;

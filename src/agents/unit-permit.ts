@@ -2,8 +2,8 @@
  * A permit is a file in the run directory without which systemd refuses to start a managed unit (unit-guard.ts). It
  * exists from Picket's start of the unit until Picket's stop, so `Restart=` and `systemctl restart` work on the owner.
  */
-import { HostError } from '#src/host/ports.ts';
-import type { MonitorResult, Operation } from './agent.ts';
+import { HostError } from '#src/base/ports.ts';
+import type { MonitorResult, Operation } from '#src/config/agent.ts';
 
 export interface PermitStore {
   readonly runDirectory: string;

@@ -1,6 +1,6 @@
 /** Reads the JSON body of a request. Its size and structure are checked before any value is built. */
 import type { IncomingMessage } from 'node:http';
-import { immediately, type Turns } from '#src/host/time-slices.ts';
+import { immediately, type Turns } from '#src/base/time-slices.ts';
 import { ProblemError, problem, refuse } from './problem.ts';
 
 /** The default maximum size of a request body, in bytes. */

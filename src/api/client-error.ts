@@ -1,7 +1,7 @@
 /** Errors from calls to picketd. The messages name the socket and the remedy. */
+import { type Clock, errorMessage, type Millis, pause } from '#src/base/ports.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import type { Step } from '#src/conditions/step.ts';
-import { type Clock, errorMessage, type Millis, pause } from '#src/host/ports.ts';
 
 export type ControlErrorKind =
   | 'no-daemon'

@@ -2,10 +2,9 @@
  * The client for picketd's Unix socket, used by the command line and by tests. Every call has a timeout, and every
  * failure is a ControlError whose message can be shown to an operator unchanged.
  */
-
 import { type IncomingMessage, type RequestOptions, request } from 'node:http';
 import * as v from 'valibot';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { asControlError, ControlError, timeoutError } from './client-error.ts';
 import { type Calls, implement, type Operation } from './operation.ts';
 import { OPERATIONS, type Operations } from './operations.ts';

@@ -4,8 +4,8 @@
  */
 import type { ServerResponse } from 'node:http';
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
-import type { Turns } from '#src/host/time-slices.ts';
+import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
+import type { Turns } from '#src/base/time-slices.ts';
 import { limitUnread } from './http-limits.ts';
 import type { ReadControl } from './operations.ts';
 

@@ -3,7 +3,7 @@
  * of one connection, and the responses that clients have not read.
  */
 import type { IncomingMessage, OutgoingHttpHeaders, Server, ServerResponse } from 'node:http';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 
 type Socket = IncomingMessage['socket'];
 

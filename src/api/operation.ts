@@ -1,6 +1,6 @@
 /** The type of an entry in the operations table (operations.ts), and the types that are derived from that table. */
 import type * as v from 'valibot';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Reply } from './replies.ts';
 import type { Fields } from './types/schema.ts';
 

@@ -3,8 +3,8 @@
  * docs/openapi.json all derive from this table. Handlers report failures in their results and never reject.
  */
 import * as v from 'valibot';
+import { LONGEST_CONFIG, TOO_LONG_HINT, tooLong } from '#src/base/size.ts';
 import { LONGEST_MIGRATION_MS } from '#src/config/services/migration-limits.ts';
-import { LONGEST_CONFIG, TOO_LONG_HINT, tooLong } from '#src/config/size.ts';
 import { flatten, type Handlers, type Operation, operation } from './operation.ts';
 import { refuse } from './problem.ts';
 import {

@@ -4,13 +4,12 @@
  * next response. A response is therefore never older than its request, and the node's load does not grow with the
  * number of clients.
  */
-
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import { mapTexts } from '#src/config/safe-text.ts';
-import { withoutOutput } from '#src/config/secrets/quoted-output.ts';
-import { type Cancel, type Clock, type Millis, waitAtMost } from '#src/host/ports.ts';
-import { createQueue } from '#src/host/queue.ts';
-import { createTurns } from '#src/host/time-slices.ts';
+import { type Cancel, type Clock, type Millis, waitAtMost } from '#src/base/ports.ts';
+import { createQueue } from '#src/base/queue.ts';
+import { mapTexts } from '#src/base/safe-text.ts';
+import { withoutOutput } from '#src/base/secrets/quoted-output.ts';
+import { createTurns } from '#src/base/time-slices.ts';
 import { implement, invoke } from './operation.ts';
 import { OPERATIONS, type ReadControl } from './operations.ts';
 import { type Problem, ProblemError, problem } from './problem.ts';

@@ -5,8 +5,8 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import type { Clock, Log, Millis } from '#src/host/ports.ts';
-import { createTurns, immediately, type Turns } from '#src/host/time-slices.ts';
+import type { Clock, Log, Millis } from '#src/base/ports.ts';
+import { createTurns, immediately, type Turns } from '#src/base/time-slices.ts';
 import openApi from '../../docs/openapi.json' with { type: 'json' };
 import { readBody } from './body.ts';
 import { type EventStream, streamEvents } from './event-stream.ts';

@@ -1,5 +1,5 @@
 /** Lets concurrent clients share the result of a query. No result predates the request that receives it. */
-import { type Clock, type Millis, waitAtMost } from '#src/host/ports.ts';
+import { type Clock, type Millis, waitAtMost } from '#src/base/ports.ts';
 
 /** A query that hangs delays the next one for at most this long, so that the next one can meet its own deadline. */
 const LONGEST_WAIT: Millis = 1_000;

@@ -2,7 +2,7 @@
  * Requests links for `picket web` from picket-web, over a separate Unix socket with the same permissions as picketd's.
  */
 import { request } from 'node:http';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { DEFAULT_SOCKET } from './client.ts';
 import { asControlError, ControlError } from './client-error.ts';
 import type { RevokeLinks, WebLink } from './types/web-links.ts';

@@ -1,6 +1,6 @@
 /** The wording of the warnings about scheduled backups and interrupted rollbacks. */
-import { duration } from '#src/config/elapsed-time.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { duration } from '#src/base/elapsed-time.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { type Advice, advise } from './advise.ts';
 import { firstOf } from './format.ts';
 import { picket } from './picket.ts';

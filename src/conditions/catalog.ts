@@ -1,5 +1,5 @@
 /** Creates conditions from their codes and facts, and renders the text fields of the status from them. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { advise, alternatives, capitalized, joined } from './advise.ts';
 import { STATES, type StateCode } from './states.ts';
 import type { Condition, Definition, Ending, Facts, TextFields, Wait } from './types.ts';

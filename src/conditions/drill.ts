@@ -1,5 +1,5 @@
 /** The result of a drill, as the event and the command report it. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 
 interface Outcome {
   readonly failed: string | null;

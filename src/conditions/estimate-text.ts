@@ -1,5 +1,5 @@
 /** Formats the expected duration of migrations, for plans and for the status. */
-import { duration } from '#src/config/elapsed-time.ts';
+import { duration } from '#src/base/elapsed-time.ts';
 import { memoryText } from './format.ts';
 
 interface Estimate {

@@ -1,5 +1,5 @@
 /** Describes a blocked port, and the commands that open it in the host's kind of firewall. */
-import type { Blocked } from '#src/host/ports.ts';
+import type { Blocked } from '#src/base/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
 import { run, type Step } from './step.ts';
 

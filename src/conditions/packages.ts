@@ -1,5 +1,5 @@
 /** Builds the commands that install a package on the host's own distribution. */
-import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Files, readTextOrEmpty } from '#src/base/ports.ts';
 
 export const OS_RELEASE = '/etc/os-release';
 

@@ -1,5 +1,5 @@
 /** The texts of the warnings about a data disk that hangs or is extremely slow. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { type Advice, advise } from './advise.ts';
 import { firstOf } from './format.ts';
 import { picket } from './picket.ts';

@@ -1,6 +1,6 @@
 /** Formats points in time as a time of day and an age. */
-import { duration } from '#src/config/elapsed-time.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { duration } from '#src/base/elapsed-time.ts';
+import type { Millis } from '#src/base/ports.ts';
 
 const DAY: Millis = 86_400_000;
 

@@ -1,5 +1,5 @@
 /** The wording of the results of trial starts, which status, why and the web page share. */
-import { duration } from '#src/config/elapsed-time.ts';
+import { duration } from '#src/base/elapsed-time.ts';
 import { firstOf } from './format.ts';
 
 interface Trial {

@@ -1,5 +1,5 @@
 /** A condition is a warning, a wait or a state. The catalogs (warnings.ts, waits.ts and states.ts) define each code. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Advice } from './advise.ts';
 import type { Step } from './step.ts';
 

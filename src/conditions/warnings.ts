@@ -1,7 +1,6 @@
 /** The catalog of warnings, from which `npm run reference` generates docs/conditions.md. */
-
-import { took } from '#src/config/elapsed-time.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { took } from '#src/base/elapsed-time.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
 import { failedBackup, interruptedRollback, misconfiguredBackup, overdueBackup } from './backups.ts';
 import { commonCpuRemedy, lacksFeatures, restartRemedy } from './cpu-text.ts';

@@ -1,5 +1,5 @@
 /** Recognizes the retention commands from the manual of 0.2.0, which also delete the backups of other clusters. */
-import { parseVariables } from './environment-file.ts';
+import { parseVariables } from '#src/base/environment-file.ts';
 
 /** `--host` is not sufficient, because clusters can have the same name. */
 export function isUnsafeRetention(command: string): boolean {

@@ -1,6 +1,7 @@
 /** `<backup>`: the schedule of the guests' backups, and the guests that it omits. */
+import { sameJson } from '#src/base/json.ts';
+import { isSecretName, MASK, partsOfValue, replaceParts } from '#src/base/secrets/secret-parts.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
-import { sameJson } from '#src/host/json.ts';
 import { isUnsafeRetention } from './backup-recipes.ts';
 import { BACKUP, BACKUP_DEFAULTS, VARIABLE } from './grammar/backup.ts';
 import { guestsOf } from './guests.ts';
@@ -10,7 +11,6 @@ import { type Attributes, readAttributes } from './reading/attributes.ts';
 import { expectNoChildren, readChildren } from './reading/children.ts';
 import type { Problems } from './reading/problems.ts';
 import { publicTarget } from './secrets/backup-credentials.ts';
-import { isSecretName, MASK, partsOfValue, replaceParts } from './secrets/secret-parts.ts';
 
 export type BackupSetting = keyof typeof BACKUP_DEFAULTS;
 export const BACKUP_SETTING_NAMES = Object.keys(BACKUP_DEFAULTS) as readonly BackupSetting[];

@@ -6,7 +6,7 @@
  * including defaults, so making a default explicit changes nothing. A resource that moves to another parent is stopped
  * and started again. Reordering siblings changes nothing. A resource always stops or starts with its descendants.
  */
-import type { Agent, AgentRegistry } from '#src/agents/agent.ts';
+import type { Agent, AgentRegistry } from './agent.ts';
 import type { ResourceConfig, ServiceConfig } from './model.ts';
 import { startOrder, stopOrder, withDescendants } from './resources/order.ts';
 

@@ -2,9 +2,9 @@
  * The cluster keys. Read access to this file is enough to power off every node, so the file is rejected if other users
  * can read it. Messages never contain any part of a key.
  */
+import { type Files, HostError, type Random, readText } from '#src/base/ports.ts';
 import { advise } from '#src/conditions/advise.ts';
 import type { Step } from '#src/conditions/step.ts';
-import { type Files, HostError, type Random, readText } from '#src/host/ports.ts';
 
 export interface Key {
   /** 0 to 255. Sent unencrypted, so that keys can be rotated while the cluster is running. */

@@ -2,9 +2,10 @@
  * Reads only the services of a file, for tools that display or test them. The file may lack nodes, links and fencing,
  * as in a draft or an unconverted cluster.conf.
  */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import { wrongRootHint } from '#src/base/suggest.ts';
 import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
 import { parseXml } from '#src/config/xml/parse.ts';
+import type { AgentRegistry } from './agent.ts';
 import { RM } from './grammar/services.ts';
 import type { ConfigProblem, NodeConfig, ServiceConfig } from './model.ts';
 import { together } from './reading/children.ts';
@@ -14,7 +15,6 @@ import { unmask } from './secrets/masked.ts';
 import { redactProblems } from './secrets/redactor.ts';
 import { secretAttributes } from './secrets/secrets.ts';
 import { readRm } from './services/rm.ts';
-import { wrongRootHint } from './suggest.ts';
 
 export interface ServicesOfFile {
   /** The cluster name, or an empty string if the file has none. */

@@ -1,9 +1,9 @@
 /** Reads a cluster.xml provided by an operator, which may be `picket config show` output with masked secrets. */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import { MASK } from '#src/base/secrets/secret-parts.ts';
+import type { AgentRegistry } from './agent.ts';
 import { type LoadResult, loadConfig } from './load.ts';
 import { sortProblems } from './reading/problems.ts';
 import { unmask } from './secrets/masked.ts';
-import { MASK } from './secrets/secret-parts.ts';
 import { secretAttributes } from './secrets/secrets.ts';
 
 export interface ShownResult extends LoadResult {

@@ -1,12 +1,14 @@
 /** Parses cluster.xml into a configuration, for both the daemon and `picket check`. */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import { formatDuration } from '#src/base/duration.ts';
+import { tooLongExpanded } from '#src/base/size.ts';
+import { wrongRootHint } from '#src/base/suggest.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { parseXml } from '#src/config/xml/parse.ts';
 import { checkAddresses } from './addresses/conflicts.ts';
 import { readAddressLists } from './addresses/lists.ts';
+import type { AgentRegistry } from './agent.ts';
 import { readAlerts } from './alerts.ts';
 import { readBackup } from './backup.ts';
-import { formatDuration } from './duration.ts';
 import { readBmcTimer } from './fencing/bmc-timer.ts';
 import { type FenceDeviceTemplate, readFenceDaemon, readFenceDevices } from './fencing/fence-devices.ts';
 import type { FenceContext } from './fencing/fence-methods.ts';
@@ -30,8 +32,6 @@ import { readingOf } from './reading/read-as.ts';
 import { checkSharedStorage } from './resources/shared-storage.ts';
 import { redactProblems } from './secrets/redactor.ts';
 import { readRm } from './services/rm.ts';
-import { tooLongExpanded } from './size.ts';
-import { wrongRootHint } from './suggest.ts';
 
 export interface LoadResult {
   /** Undefined if and only if `problems` contains an error. */

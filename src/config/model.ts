@@ -2,9 +2,9 @@
  * The validated form of cluster.xml, with defaults filled in, references resolved and units converted.
  * It is plain data, and is identical on every node that read the same file.
  */
+import type { Millis } from '#src/base/ports.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Area } from '#src/conditions/types.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 export interface ClusterConfig {
   readonly name: string;

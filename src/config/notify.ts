@@ -1,5 +1,5 @@
 /** `<notify>`: programs and URLs that receive events. */
-
+import { didYouMean } from '#src/base/suggest.ts';
 import { EVENT_ALIASES, EVENT_NAMES } from '#src/conditions/events/catalog.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { NOTIFY } from './grammar/notify.ts';
@@ -7,7 +7,6 @@ import type { NotifyConfig } from './model.ts';
 import { type Attributes, readAttributes } from './reading/attributes.ts';
 import { expectNoChildren } from './reading/children.ts';
 import type { Problems } from './reading/problems.ts';
-import { didYouMean } from './suggest.ts';
 
 const TIMEOUT = 10_000;
 /** The syntax of an event name or pattern: `node.lost`, `fence.*`, `*`. */

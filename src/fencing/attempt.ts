@@ -3,6 +3,7 @@
  * command is not proof. The target is confirmed off when every device that can read the power reports off twice in a
  * row, and the target shows no sign of life afterwards.
  */
+import { type Millis, pause } from '#src/base/ports.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import { type AgentFailure, type Answer, isUnreachable } from '#src/fencing/drivers/driver.ts';
 import { rulesOutPassword } from '#src/fencing/drivers/select.ts';
@@ -10,7 +11,6 @@ import type { Confirmation } from '#src/fencing/fence-types.ts';
 import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
 import { pollingTime, powerWait } from '#src/fencing/power-times.ts';
 import { type AttemptPorts, agentMessage, powerDevices, readAll, signOfLife } from '#src/fencing/readings.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 
 export interface AttemptFailure {
   readonly kind: 'failed';

@@ -12,12 +12,11 @@
  *
  * In the worst case, a timer that reports a wrong value causes both nodes to be powered off.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { HeartbeatConfig, NodeConfig } from '#src/config/model.ts';
 import { fenceDevices } from '#src/fencing/agents/device-list.ts';
 import type { AgentPorts, BmcTimer } from '#src/fencing/drivers/driver.ts';
 import { BUILT_IN, driverOf } from '#src/fencing/drivers/select.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 /** Returns the timer of a node's BMC, or the reason why it is not running or not readable. Never rejects. */
 export type ReadBmcTimer = (node: NodeConfig, cancel: AbortSignal) => Promise<BmcTimer | string>;

@@ -2,12 +2,12 @@
  * Decides whether a target whose heartbeats resume during a fence may be admitted. Every command sent to its devices
  * must verifiably have completed, because a late `off` would power off a member.
  */
+import { type Millis, pause } from '#src/base/ports.ts';
 import type { FenceMethod } from '#src/config/model.ts';
 import type { Comeback } from '#src/fencing/fence-types.ts';
 import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
 import { landingTime } from '#src/fencing/power-times.ts';
 import { type AttemptPorts, readAll, signOfLife } from '#src/fencing/readings.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 
 export interface ComebackWatch {
   /** Resolves when the target could rejoin. Never resolves without `comeback`. */

@@ -1,5 +1,5 @@
 /** Verifies for `picket check` that a configured `fence_delay` prevents two nodes from fencing each other. */
-import { formatDuration } from '#src/config/duration.ts';
+import { formatDuration } from '#src/base/duration.ts';
 import type { FencePlaces } from '#src/config/fencing/fence-places.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Problems } from '#src/config/reading/problems.ts';

@@ -1,6 +1,6 @@
 /** Provides the fence machine with actors, which call the agents, and actions, which report progress. */
-
 import { type Actor, createActor, fromPromise, type PromiseActorLogic } from 'xstate';
+import { type Millis, pause } from '#src/base/ports.ts';
 import type { FenceMethod } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { checkPower, IN_FLIGHT, type PowerCheck, powerOff, rejected, verify } from '#src/fencing/attempt.ts';
@@ -11,7 +11,6 @@ import type { FenceProgress, FenceRequest, HelpAnswer } from '#src/fencing/fence
 import { type MethodPlan, planMethod, type UnusableMethod } from '#src/fencing/plan.ts';
 import { powerOn } from '#src/fencing/power-on.ts';
 import { type AttemptPorts, signOfLife } from '#src/fencing/readings.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import { machineClock } from './machine-clock.ts';
 
 export interface Equipment {

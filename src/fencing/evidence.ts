@@ -2,13 +2,13 @@
  * Asks the fence devices of a silent node whether it is off or has crashed. Such evidence only shortens the wait before
  * a fence. It is never the proof of one.
  */
+import type { Millis } from '#src/base/ports.ts';
 import type { FenceDevice, HeartbeatConfig, NodeConfig } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import { outagesOf } from '#src/fencing/agents/outages.ts';
 import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
 import { isBuiltIn } from '#src/fencing/drivers/select.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { judgeTimer, type PeerSilence, type ReadBmcTimer, sinceFeeding } from './bmc-watchdog.ts';
 import { responsiveFirst } from './method-order.ts';
 import { planAll } from './power-state.ts';

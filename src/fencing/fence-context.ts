@@ -1,9 +1,9 @@
 /** The context of the fence machine, and the functions that interpret the results of its actors. */
+import { errorMessage, type Millis } from '#src/base/ports.ts';
 import type { FenceMethod } from '#src/config/model.ts';
 import type { AttemptFailure, Postponed, PowerCheck, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
 import type { FenceProgress, FenceRequest, HelpAnswer, Helped } from '#src/fencing/fence-types.ts';
 import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
-import { errorMessage, type Millis } from '#src/host/ports.ts';
 
 export interface Failure {
   /** Empty if the failure does not concern a single device. */

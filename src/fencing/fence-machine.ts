@@ -32,6 +32,7 @@
  * state aborts its actor.
  */
 import { and, assign, fromPromise, not, setup } from 'xstate';
+import type { Millis } from '#src/base/ports.ts';
 import type { FenceMethod } from '#src/config/model.ts';
 import type { AttemptFailure, Postponed, PowerCheck, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
 import {
@@ -50,7 +51,6 @@ import {
 } from '#src/fencing/fence-context.ts';
 import type { FenceProgress, FenceRequest, HelpAnswer } from '#src/fencing/fence-types.ts';
 import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 export type FenceEvent =
   | { readonly type: 'cancel' }

@@ -1,6 +1,6 @@
 /** Fence requests and progress reports. A job belongs to the coordinator of a view. */
+import type { Millis } from '#src/base/ports.ts';
 import type { FenceDevice, FenceMethod } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 /** `configured` uses the action of each device in cluster.xml. */
 export type RequestedFenceAction = 'configured' | 'off' | 'reboot';

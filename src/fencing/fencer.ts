@@ -1,8 +1,8 @@
 /** Executes one fence job: runs the machine on the real ports, notifies an observer and tracks the running agents. */
 import { type SnapshotFrom, toPromise } from 'xstate';
+import type { Millis } from '#src/base/ports.ts';
 import { type AgentCatalog, createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { equippedActor } from './equip.ts';
 import type { FenceEvent, fenceMachine } from './fence-machine.ts';
 import type { FenceJob, FenceJobState, FenceProgress, FenceRequest } from './fence-types.ts';

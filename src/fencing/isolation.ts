@@ -2,10 +2,10 @@
  * Detects whether this node is the isolated one. In a two-node cluster, a node must not fence its peer if it can reach
  * neither a ping target nor one of the peer's fence devices. The result can only forbid a fence, never authorize one.
  */
+import type { Commands, Millis } from '#src/base/ports.ts';
 import type { FenceMethod } from '#src/config/model.ts';
 import { checkDevice } from '#src/fencing/agents/calls.ts';
 import { AGENT_PATH, type AgentPorts } from '#src/fencing/drivers/driver.ts';
-import type { Commands, Millis } from '#src/host/ports.ts';
 
 /** `unknown` means that this host cannot run ping. */
 export type PingAnswer = 'answers' | 'silent' | 'unknown';

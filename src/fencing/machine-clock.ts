@@ -1,5 +1,5 @@
 /** The injected clock for xstate's actors. */
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
 
 /** xstate's `clock` option requires these names. Both use the given clock, not the timers of Node.js. */
 export function machineClock(clock: Clock): {

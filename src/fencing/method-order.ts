@@ -1,7 +1,7 @@
 /** Chooses the method with which the fence of a lost node begins. */
+import type { Clock } from '#src/base/ports.ts';
 import type { FenceMethod } from '#src/config/model.ts';
 import { outagesOf } from '#src/fencing/agents/outages.ts';
-import type { Clock } from '#src/host/ports.ts';
 
 /**
  * If a device of the first method is silent, moves the first method that works to the front. Devices are checked when

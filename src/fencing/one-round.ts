@@ -2,6 +2,7 @@
  * Tries each fence method of a node once, on behalf of a remote coordinator, until one confirms the node off. This is
  * one round of the fence machine without its delays and prechecks.
  */
+import type { Millis } from '#src/base/ports.ts';
 import type { FenceMethod } from '#src/config/model.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { powerOff, verify } from '#src/fencing/attempt.ts';
@@ -17,7 +18,6 @@ import type { FencerPorts } from '#src/fencing/fencer.ts';
 import { powerOn } from '#src/fencing/power-on.ts';
 import { pollingTime, powerWait } from '#src/fencing/power-times.ts';
 import { type AttemptPorts, attemptPorts } from '#src/fencing/readings.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 export type RoundRequest = Pick<
   FenceRequest,

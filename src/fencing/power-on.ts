@@ -6,12 +6,12 @@
  * read off and tries again. If it takes effect after the proof, the node boots as it would from its power button, and
  * runs nothing until it is admitted.
  */
+import { type Millis, pause } from '#src/base/ports.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import type { AgentAnswer } from '#src/fencing/drivers/driver.ts';
 import type { PowerOnLimits, PowerOnResult } from '#src/fencing/fence-types.ts';
 import type { MethodPlan } from '#src/fencing/plan.ts';
 import type { AttemptPorts } from '#src/fencing/readings.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 
 /** How long the command is repeated. */
 export const POWER_ON_TIMEOUT: Millis = 90_000;

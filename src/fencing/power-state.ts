@@ -1,4 +1,5 @@
 /** Reads the power state of a node outside a fence job. Changes nothing on any device. */
+import { type Millis, pause } from '#src/base/ports.ts';
 import type { FenceDevice, FenceMethod, NodeConfig } from '#src/config/model.ts';
 import { checkDevice } from '#src/fencing/agents/calls.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
@@ -9,7 +10,6 @@ import {
   sameDevice,
 } from '#src/fencing/agents/device-list.ts';
 import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import { checkPower } from './attempt.ts';
 import type { Liveness } from './fence-types.ts';
 import { type MethodPlan, planMethod, type UnusableMethod } from './plan.ts';

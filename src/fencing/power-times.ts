@@ -1,8 +1,7 @@
 /** How long a device may need to cut the power, according to its `power_wait` and `power_timeout`. */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { FenceDevice, FenceMethod } from '#src/config/model.ts';
 import { driverOf } from '#src/fencing/drivers/select.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 /** How long a power-off may take to have an effect: the default `power_timeout` of fence-agents. */
 export const POWER_OFF_TIMEOUT: Millis = 20_000;

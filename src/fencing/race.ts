@@ -24,8 +24,8 @@
  * seconds: a node acts on a false reading of off and stalls before its command takes effect, or a one-way link failure
  * reverses its direction late in the deadtime and a stall or a false reading follows. No service runs twice in any case.
  */
+import type { Millis } from '#src/base/ports.ts';
 import { isolationMs } from '#src/fencing/isolation.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 export interface Contender {
   readonly id: number;

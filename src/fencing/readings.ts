@@ -1,11 +1,11 @@
 /** Reads the power state from all devices of a method. It is off only if every device reports off. */
+import type { Clock, Millis } from '#src/base/ports.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import { outagesOf, STABLE_FOR, type Trust } from '#src/fencing/agents/outages.ts';
 import type { AgentAction, AgentAnswer, AgentPorts } from '#src/fencing/drivers/driver.ts';
 import type { FenceProgress, Liveness } from '#src/fencing/fence-types.ts';
 import type { PlannedPowerOff } from '#src/fencing/plan.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
 
 /** The ports of one attempt. */
 export interface AttemptPorts {

@@ -1,7 +1,7 @@
 /** Decides whether a watchdog is suitable for `<method name="self">`. The daemon and the setup commands share this check. */
+import type { Watchdog } from '#src/base/ports.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Watchdog } from '#src/host/ports.ts';
 
 /** The identity that the driver reports. */
 const SOFTDOG = 'Software Watchdog';

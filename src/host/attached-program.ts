@@ -1,7 +1,7 @@
 /** Runs an interactive program on the caller's terminal. */
 import { spawn, spawnSync } from 'node:child_process';
+import type { Program } from '#src/base/ports.ts';
 import { hostError } from './host-error.ts';
-import type { Program } from './ports.ts';
 
 /**
  * Resolves with the program's error output if it fails, and otherwise with undefined. `cancel` kills the program. The

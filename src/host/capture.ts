@@ -8,8 +8,8 @@
 import { randomBytes } from 'node:crypto';
 import { accessSync, closeSync, constants, fstatSync, openSync, readSync, unlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { OUTPUT_LIMIT } from '#src/base/ports.ts';
 import { CUT_RUNNING_ABOVE, createOutputKeeper, cutAbove, type OutputFile } from '#src/host/output-keeper.ts';
-import { OUTPUT_LIMIT } from '#src/host/ports.ts';
 
 export interface Capture {
   readonly fd: number;

@@ -1,5 +1,5 @@
 /** The real Clock: the kernel's monotonic clock for decisions, and the wall clock for display. */
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
 
 /** The maximum delay of one timer. A longer delay overflows 32 bits and fires immediately. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;

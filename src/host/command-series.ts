@@ -1,5 +1,5 @@
 /** Limits the processes that a repeated command leaves behind when it hangs in the kernel, where it cannot be killed. */
-import type { CommandOutcome, Commands, Millis, ProcessId } from './ports.ts';
+import type { CommandOutcome, Commands, Millis, ProcessId } from '#src/base/ports.ts';
 import { groupAlive, groupGone } from './process-table.ts';
 
 /** A single process may hang for a reason that does not affect the next one. */

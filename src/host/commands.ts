@@ -1,11 +1,5 @@
 /** The real Commands. Each program runs in its own process group, with limits on time and output. */
-
 import { createConnection } from 'node:net';
-import { type Output, openHelperOutput, openOutput } from './capture.ts';
-import { limitingSeries } from './command-series.ts';
-import { hostError } from './host-error.ts';
-import { describeExit, launch } from './launch.ts';
-import { launchError, launched } from './launcher.ts';
 import {
   type Address,
   type Cancel,
@@ -16,7 +10,12 @@ import {
   type LocalStream,
   type Millis,
   type ProcessId,
-} from './ports.ts';
+} from '#src/base/ports.ts';
+import { type Output, openHelperOutput, openOutput } from './capture.ts';
+import { limitingSeries } from './command-series.ts';
+import { hostError } from './host-error.ts';
+import { describeExit, launch } from './launch.ts';
+import { launchError, launched } from './launcher.ts';
 import { groupAlive, groupGone, processAlive, signalGroup } from './process-table.ts';
 import { type Exit, MissingProgramError, notStarted, type Spawn, type Spawned, spawnGroup } from './spawn.ts';
 import { inSpawnTurn } from './spawn-turns.ts';

@@ -1,7 +1,7 @@
 /** Implements the Connection port: frames over a TLS socket that has completed its handshake. */
 import type { TLSSocket } from 'node:tls';
+import { type Address, type Connection, FRAME_LIMIT } from '#src/base/ports.ts';
 import { errorCode, hostError } from './host-error.ts';
-import { type Address, type Connection, FRAME_LIMIT } from './ports.ts';
 
 /** The send buffer limit. A peer with a larger backlog has stopped reading. */
 export const SEND_LIMIT = 64 * 1024 * 1024;

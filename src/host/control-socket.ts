@@ -4,7 +4,7 @@
  */
 import { chmod, chown, readFile, rename, rm } from 'node:fs/promises';
 import { connect } from 'node:net';
-import { HostError } from '#src/host/ports.ts';
+import { HostError } from '#src/base/ports.ts';
 import { errorCode, hostError } from './host-error.ts';
 
 /** Members of this group may send commands. */

@@ -1,8 +1,8 @@
 /** The real Datagrams: UDP over IPv4 or IPv6. Only numeric addresses are used, so packets never wait for DNS. */
 import { createSocket, type Socket } from 'node:dgram';
 import { isIPv4, isIPv6 } from 'node:net';
+import { type Address, type DatagramSocket, type Datagrams, HostError } from '#src/base/ports.ts';
 import { errorCode, hostError } from './host-error.ts';
-import { type Address, type DatagramSocket, type Datagrams, HostError } from './ports.ts';
 
 interface DatagramPaths {
   /** Returns false until there is a connected socket for the destination. The caller then uses the bound socket. */

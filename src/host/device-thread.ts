@@ -3,7 +3,7 @@
  * disk can occupy all of its threads, and a hung device would occupy a thread that ledger writes need.
  */
 import { Worker } from 'node:worker_threads';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 
 /** Each call rejects with the system error. */
 export interface DeviceThread {

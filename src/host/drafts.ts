@@ -4,8 +4,8 @@
  */
 import { rm } from 'node:fs/promises';
 import { homedir } from 'node:os';
+import { HostError } from '#src/base/ports.ts';
 import { createFiles } from './files.ts';
-import { HostError } from './ports.ts';
 import { readProcess } from './process-table.ts';
 
 export interface Draft {

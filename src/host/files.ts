@@ -1,7 +1,6 @@
 /**
  * The real Files. A completed `writeDurably` survives a power failure, and an incomplete one leaves the old content.
  */
-
 import {
   closeSync,
   constants,
@@ -17,9 +16,9 @@ import {
 import { link, mkdir, open, readdir, rename, stat, unlink, writeFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { promisify } from 'node:util';
+import { type FileStat, type Files, HostError } from '#src/base/ports.ts';
+import { createKeyedQueue } from '#src/base/queue.ts';
 import { errorCode, hostError } from '#src/host/host-error.ts';
-import { type FileStat, type Files, HostError } from '#src/host/ports.ts';
-import { createKeyedQueue } from './queue.ts';
 
 /**
  * Writes to one path happen in call order. A crash may leave `PATH.tmp` behind, and the next write replaces it. New

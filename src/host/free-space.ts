@@ -1,7 +1,7 @@
 /** Measures the free space of a file system. */
 import { stat, statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import type { DiskSpace } from './ports.ts';
+import type { DiskSpace } from '#src/base/ports.ts';
 
 /** Returns undefined if the file system cannot be examined. */
 export async function diskSpace(path: string): Promise<DiskSpace | undefined> {

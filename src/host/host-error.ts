@@ -1,6 +1,6 @@
 /** Converts a system error to a HostError with a readable message that names the failed action. */
 import { getSystemErrorMessage } from 'node:util';
-import { HostError } from '#src/host/ports.ts';
+import { HostError } from '#src/base/ports.ts';
 
 interface SystemError {
   readonly code?: unknown;

@@ -1,6 +1,6 @@
 /** Reboots or powers off the host, with systemctl under systemd and with `reboot` or `poweroff` otherwise. */
-import type { Commands, Millis } from './ports.ts';
-import { USUAL_PATH } from './usual-path.ts';
+import type { Commands, Millis } from '#src/base/ports.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
 
 /** These programs only initiate the shutdown and then return. */
 const TIMEOUT_MS: Millis = 60_000;

@@ -2,12 +2,11 @@
  * The real Https. Every connection makes a full handshake, because a resumed TLS session presents no certificate. No CA
  * certificates are loaded until a device needs them.
  */
-
 import { constants } from 'node:crypto';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { createConnection, isIP, isIPv6, type Socket } from 'node:net';
 import { connect, createSecureContext, DEFAULT_CIPHERS, type SecureContext, type TLSSocket } from 'node:tls';
-import { errorCode, hostError } from '#src/host/host-error.ts';
+import { SYSTEM_BUNDLES } from '#src/base/https-port.ts';
 import {
   type CertificateTrust,
   errorMessage,
@@ -20,8 +19,8 @@ import {
   type HttpsTarget,
   type Millis,
   type Untrusted,
-} from '#src/host/ports.ts';
-import { SYSTEM_BUNDLES } from './https-port.ts';
+} from '#src/base/ports.ts';
+import { errorCode, hostError } from '#src/host/host-error.ts';
 
 /** The largest response body, in MiB. Parsing a much larger one would delay the heartbeats. */
 const BODY_LIMIT_MIB = 1;

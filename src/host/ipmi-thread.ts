@@ -2,9 +2,9 @@
  * Sends requests to the host's BMC through the kernel's ipmi_devintf (include/uapi/linux/ipmi.h), from a dedicated
  * thread. That driver has only ioctls, which Node.js lacks, so they are called through koffi.
  */
+import type { Millis } from '#src/base/ports.ts';
 import { createCallThread } from '#src/host/device-thread.ts';
 import { koffiFile } from '#src/host/installation.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 export interface IpmiThread {
   /**

@@ -2,8 +2,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import { HostError, type Kernel } from '#src/base/ports.ts';
 import { hostError } from '#src/host/host-error.ts';
-import { HostError, type Kernel } from '#src/host/ports.ts';
 
 export interface KernelOptions {
   /** A file with a per-node boot ID, for nodes that share a kernel (containers, tests). */

@@ -1,9 +1,9 @@
 /** Starts detached programs that outlive the daemon. Their output goes to a log file. */
 import { type FileHandle, open, stat } from 'node:fs/promises';
+import { isOwnStorage } from '#src/base/own-storage.ts';
+import type { LaunchSpec, ProcessId } from '#src/base/ports.ts';
 import { hostError } from '#src/host/host-error.ts';
 import { launchedIn } from '#src/host/launcher.ts';
-import { isOwnStorage } from '#src/host/own-storage.ts';
-import type { LaunchSpec, ProcessId } from '#src/host/ports.ts';
 import type { Exit, Spawn } from '#src/host/spawn.ts';
 import { inSpawnTurn } from '#src/host/spawn-turns.ts';
 

@@ -2,7 +2,7 @@
  * Starts user-configured programs through a shell on the system disk. Creating a process delays all later ones until
  * the kernel has opened the program and its working directory, which never happens on hung storage.
  */
-import { isOwnStorage } from '#src/host/own-storage.ts';
+import { isOwnStorage } from '#src/base/own-storage.ts';
 
 interface Started {
   readonly file: string;

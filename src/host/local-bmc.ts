@@ -3,9 +3,9 @@
  * socket outside /dev can take the place of the device. It receives one request per connection, and returns the response.
  */
 import { connect } from 'node:net';
+import { type Commands, HostError, type LocalBmc, type Millis } from '#src/base/ports.ts';
 import { errorCode, hostError } from '#src/host/host-error.ts';
 import { createIpmiThread } from '#src/host/ipmi-thread.ts';
-import { type Commands, HostError, type LocalBmc, type Millis } from '#src/host/ports.ts';
 import { requestRealTime } from '#src/host/real-time.ts';
 
 const APP = 0x06;

@@ -11,7 +11,6 @@ import { mkdir, readFile, rmdir, symlink, writeFile } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
-import { errorCode, hostError } from '#src/host/host-error.ts';
 import {
   type Commands,
   HostError,
@@ -19,7 +18,8 @@ import {
   type LockspaceEvent,
   MANAGED_BY_CONTROLD,
   type ProcessId,
-} from '#src/host/ports.ts';
+} from '#src/base/ports.ts';
+import { errorCode, hostError } from '#src/host/host-error.ts';
 
 const CONFIG = '/sys/kernel/config/dlm/cluster';
 const KERNEL = '/sys/kernel/dlm';

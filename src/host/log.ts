@@ -1,8 +1,7 @@
 /** The real Log. Writes readable lines to standard output under journald, otherwise JSON. Secrets are masked. */
-
 import { type DestinationStream, type Logger, pino, stdTimeFunctions } from 'pino';
+import { type Log, NO_LOG } from '#src/base/ports.ts';
 import { openLogSink } from '#src/host/log-sink.ts';
-import { type Log, NO_LOG } from '#src/host/ports.ts';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 

@@ -19,8 +19,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { FileStat, Files } from '#src/base/ports.ts';
 import { asFileStat } from '#src/host/files.ts';
-import type { FileStat, Files } from '#src/host/ports.ts';
 
 /** statfs(2). */
 const TMPFS_MAGIC = 0x01021994;

@@ -1,8 +1,7 @@
 /** The real Notify. Uses systemd-notify, because Node has no built-in Unix datagram sockets (sd_notify(3)). */
-
-import type { CommandOutcome, Commands, Log, Notify } from '#src/host/ports.ts';
-import { createQueue } from './queue.ts';
-import { USUAL_PATH } from './usual-path.ts';
+import type { CommandOutcome, Commands, Log, Notify } from '#src/base/ports.ts';
+import { createQueue } from '#src/base/queue.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
 
 export interface NotifyOptions {
   /** The daemon's own environment: NOTIFY_SOCKET, WATCHDOG_USEC, WATCHDOG_PID, PATH. */

@@ -9,7 +9,7 @@
 import { closeSync, constants, fstatSync, ftruncateSync, openSync, statSync } from 'node:fs';
 import { readdir, readlink } from 'node:fs/promises';
 import { setImmediate as turn } from 'node:timers/promises';
-import { type Millis, OUTPUT_LIMIT } from '#src/host/ports.ts';
+import { type Millis, OUTPUT_LIMIT } from '#src/base/ports.ts';
 import { pids } from '#src/host/process-table.ts';
 
 /** An open, unlinked file. `name` is its former name. */

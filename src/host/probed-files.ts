@@ -3,8 +3,8 @@
  * network or cluster file system, each direct call would permanently block one of the few threads in this process's I/O
  * pool.
  */
-import { isOwnStorage } from './own-storage.ts';
-import { type Commands, type Files, HostError, type Millis, type ProcessId } from './ports.ts';
+import { isOwnStorage } from '#src/base/own-storage.ts';
+import { type Commands, type Files, HostError, type Millis, type ProcessId } from '#src/base/ports.ts';
 
 const PROBE_TIMEOUT_MS: Millis = 5_000;
 const ENV = { PATH: '/usr/bin:/bin', LC_ALL: 'C' };

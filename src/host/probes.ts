@@ -1,8 +1,8 @@
 /** The real Probes: plain TCP connections that carry no data. */
 import { createSocket } from 'node:dgram';
 import { createServer, connect as openSocket } from 'node:net';
+import type { Address, Cancel, Millis, ProbeResult, Probes } from '#src/base/ports.ts';
 import { errorCode, hostError } from './host-error.ts';
-import type { Address, Cancel, Millis, ProbeResult, Probes } from './ports.ts';
 
 /** The errors to which Linux maps a firewall's ICMP replies. Any other error is no evidence about the path. */
 const RESULTS: Readonly<Record<string, ProbeResult>> = {

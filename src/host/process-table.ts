@@ -3,7 +3,7 @@
  * process is in exec, which can hang on storage, so it is read only for processes that Picket has started.
  */
 import { readdirSync, readFileSync } from 'node:fs';
-import type { Millis, ProcessId } from '#src/host/ports.ts';
+import type { Millis, ProcessId } from '#src/base/ports.ts';
 
 interface ProcessLine {
   /** State as one letter: R running, S sleeping, Z zombie, X dead ... */

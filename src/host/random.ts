@@ -1,6 +1,6 @@
 /** The real Random: the operating system's generator. */
 import { randomBytes, randomInt } from 'node:crypto';
-import type { Random } from '#src/host/ports.ts';
+import type { Random } from '#src/base/ports.ts';
 
 export function createRandom(): Random {
   return {

@@ -1,25 +1,24 @@
 /** Creates all ports of the real host for the daemon. */
-
+import type { Host } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
 import { createFiles } from '#src/host/files.ts';
 import { createHttps } from '#src/host/https.ts';
-import { createKeeper } from '#src/host/keeper-process.ts';
 import { createKernel, type KernelOptions } from '#src/host/kernel.ts';
 import { createLocalBmc } from '#src/host/local-bmc.ts';
 import { createLockManager } from '#src/host/lock-manager.ts';
 import { createLog, type LogLevel, logForm } from '#src/host/log.ts';
 import { memoryFiles } from '#src/host/memory-files.ts';
 import { createNotify } from '#src/host/notify.ts';
-import type { Host } from '#src/host/ports.ts';
 import { probedFiles } from '#src/host/probed-files.ts';
 import { createProbes } from '#src/host/probes.ts';
 import { createRandom } from '#src/host/random.ts';
-import { createResetTimer } from '#src/host/reset-timer.ts';
 import { createSessions } from '#src/host/sessions.ts';
 import type { Spawn } from '#src/host/spawn.ts';
-import { createWatchdogs } from '#src/host/watchdog.ts';
+import { createKeeper } from '#src/host/watchdog/keeper-process.ts';
+import { createResetTimer } from '#src/host/watchdog/reset-timer.ts';
+import { createWatchdogs } from '#src/host/watchdog/watchdog.ts';
 import { createWebhooks } from '#src/host/webhooks.ts';
 
 export interface HostOptions extends KernelOptions {

@@ -1,7 +1,6 @@
 /** Requests real-time scheduling, so that CPU pressure delays neither heartbeats, ledger writes nor the watchdog. */
-
-import type { Commands, Millis } from '#src/host/ports.ts';
-import { USUAL_PATH } from './usual-path.ts';
+import type { Commands, Millis } from '#src/base/ports.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
 
 const TIMEOUT: Millis = 20_000;
 const ATTEMPTS = 3;

@@ -1,9 +1,6 @@
 /** The real Sessions: TCP with TLS 1.2 and a pre-shared key (RFC 5489). Peers without the key are rejected. */
 import { constants } from 'node:crypto';
 import { type ConnectionOptions, connect, createServer } from 'node:tls';
-import { createConnection } from '#src/host/connection.ts';
-import { limitHandshakes } from '#src/host/handshakes.ts';
-import { errorCode, hostError } from '#src/host/host-error.ts';
 import {
   type Address,
   type Connection,
@@ -12,7 +9,10 @@ import {
   type Psk,
   type SessionListener,
   type Sessions,
-} from '#src/host/ports.ts';
+} from '#src/base/ports.ts';
+import { createConnection } from '#src/host/connection.ts';
+import { limitHandshakes } from '#src/host/handshakes.ts';
+import { errorCode, hostError } from '#src/host/host-error.ts';
 
 /** Authenticated, with forward secrecy. TLS 1.3 supports pre-shared keys only through resumption, which Node lacks. */
 const TLS = {

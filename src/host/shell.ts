@@ -1,7 +1,7 @@
 /** The real Shell: `sh` or `ssh HOST sh`. The child shares this terminal, so that ssh can prompt for a password. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import { changedKeyText, hostWithChangedKey } from '#src/host/changed-host-key.ts';
-import { HostError, type Program, type Shell, type ShellAnswer } from '#src/host/ports.ts';
+import { changedKeyText, hostWithChangedKey } from '#src/base/changed-host-key.ts';
+import { HostError, type Program, type Shell, type ShellAnswer } from '#src/base/ports.ts';
 
 /** How much of the end of the shell's error output is kept. */
 const STDERR_TAIL = 4_096;

@@ -1,7 +1,7 @@
 /** Copies a large value from another thread in slices, so that the receiving thread can send heartbeats in between. */
 import { deserialize, serialize } from 'node:v8';
-import { type Clock, pause } from './ports.ts';
-import { mapInSlices } from './time-slices.ts';
+import { type Clock, pause } from '#src/base/ports.ts';
+import { mapInSlices } from '#src/base/time-slices.ts';
 
 export interface Slices {
   /** The value with its long lists empty. */

@@ -2,9 +2,8 @@
  * Requests at most one process per event loop turn, because creating a process blocks the forking thread until the child
  * has executed its program.
  */
-
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { createQueue } from './queue.ts';
+import { createQueue } from '#src/base/queue.ts';
 
 /** The daemon's forking thread gets several requests in advance, so that it continues while the main thread is busy. */
 const MAX_PENDING = 8;

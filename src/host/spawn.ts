@@ -1,11 +1,10 @@
 /** Creates the processes for Commands, always in their own process group and with nothing inherited. */
-
 import type { ChildProcess } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
+import { HostError, type ProcessId } from '#src/base/ports.ts';
 import { hostError } from './host-error.ts';
-import { HostError, type ProcessId } from './ports.ts';
 import { readProcess } from './process-table.ts';
 
 export interface SpawnSpec {

@@ -1,9 +1,16 @@
 /** Implements the Taps port. The devices are not persistent, so the kernel removes them when this process exits. */
 import * as fs from 'node:fs';
 import { getSystemErrorName } from 'node:util';
+import {
+  type Commands,
+  GUEST_PORT,
+  type Millis,
+  type PortActivity,
+  type Tap,
+  type Taps,
+} from '#src/base/ports.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
 import { koffiFile } from './installation.ts';
-import { type Commands, GUEST_PORT, type Millis, type PortActivity, type Tap, type Taps } from './ports.ts';
-import { USUAL_PATH } from './usual-path.ts';
 
 type Ioctl = (fd: number, request: number, argument: Buffer) => void;
 

@@ -2,8 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
+import { HostError } from '#src/base/ports.ts';
 import { hostError } from './host-error.ts';
-import { HostError } from './ports.ts';
 
 const DEFAULT_EDITOR = '"$(command -v editor || command -v nano || echo vi)"';
 const OUTPUT_TIMEOUT_MS = 60_000;

@@ -1,5 +1,5 @@
 /** The files through which picketd and `picket guest backup` coordinate on the node that runs a guest. */
-import { type Clock, type Files, type Millis, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Clock, type Files, type Millis, readTextOrEmpty } from '#src/base/ports.ts';
 
 /** The name of QEMU's NBD socket, which distinguishes Picket's backup job from those of other programs. */
 export const JOB_SOCKET = 'picket-backup.sock';

@@ -2,7 +2,7 @@
  * Determines which features a host's x86 CPU offers to a guest, and which of them the guest gets. libvirt describes a
  * CPU as a named model and the differences from it, and the choice of the model depends on libvirt's version.
  */
-import { find, readTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
+import { find, readTree, textAt, type XmlNode } from '#src/base/xml/tree.ts';
 import type { DomainDefinition } from './domain-xml.ts';
 import type { Virsh } from './virsh.ts';
 

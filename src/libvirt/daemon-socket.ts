@@ -9,7 +9,7 @@ import {
   type Commands,
   errorMessage,
   type Millis,
-} from '#src/host/ports.ts';
+} from '#src/base/ports.ts';
 import { QEMU_URI, XEN_URI } from './host-uri.ts';
 import { keepIdle, takeIdle } from './idle-connections.ts';
 import type { Reading } from './readings.ts';

@@ -1,5 +1,5 @@
 /** Finds the external data file of a qcow2 image, which older versions of libvirt omit from a domain's XML. */
-import type { Commands, Millis } from '#src/host/ports.ts';
+import type { Commands, Millis } from '#src/base/ports.ts';
 import { runScript } from './shell.ts';
 
 const HEADER = 'od -An -v -tx1 -N4096 -- "$1"';

@@ -1,6 +1,5 @@
 /** Reads and replaces the images that a domain's writable disks refer to. */
-
-import { find, memoized, readTree, renderTree, type XmlNode } from '../config/xml/tree.ts';
+import { find, memoized, readTree, renderTree, type XmlNode } from '#src/base/xml/tree.ts';
 import { diskOf } from './domain-xml.ts';
 
 export interface DiskImage {

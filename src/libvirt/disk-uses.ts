@@ -1,7 +1,6 @@
 /** Lists the disks that a domain opens, and whether it tolerates other users of each. */
-
-import type { Commands, Millis } from '#src/host/ports.ts';
-import { find, memoized, readTree, type XmlNode } from '../config/xml/tree.ts';
+import type { Commands, Millis } from '#src/base/ports.ts';
+import { find, memoized, readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import { dataFileOf } from './data-file.ts';
 import { diskOf, isShareable } from './domain-xml.ts';
 import { findSkippedBacking } from './newer-images.ts';

@@ -1,5 +1,5 @@
 /** Receives the events of all guests from the socket of the local libvirt daemon. */
-import type { Cancel } from '#src/host/ports.ts';
+import type { Cancel } from '#src/base/ports.ts';
 import { type DaemonPorts, SOCKETS } from './daemon-socket.ts';
 import { readDomain } from './requests.ts';
 import { openRpc, QEMU_PROGRAM, type Rpc } from './rpc.ts';

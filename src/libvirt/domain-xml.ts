@@ -2,7 +2,7 @@
  * Extracts a guest's host requirements from its domain XML (https://libvirt.org/formatdomain.html). Elements that do
  * not affect whether a host can run the guest are ignored.
  */
-import { find, memoized, readTree, renderTree, textAt, type XmlNode } from '../config/xml/tree.ts';
+import { find, memoized, readTree, renderTree, textAt, type XmlNode } from '#src/base/xml/tree.ts';
 import { type HostPath, hostPathsOf } from './host-paths.ts';
 
 export interface DomainDefinition {

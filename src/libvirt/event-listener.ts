@@ -2,7 +2,7 @@
  * Detects guests that die, with one event subscription per libvirt URI, which is renewed if it ends. `virsh event` needs
  * 20 MiB, so it runs only if libvirt's socket cannot be used.
  */
-import type { Cancel, Clock, Commands, Log, Millis } from '#src/host/ports.ts';
+import type { Cancel, Clock, Commands, Log, Millis } from '#src/base/ports.ts';
 import { BY_GUEST, LIFECYCLE, subscribe } from './domain-events.ts';
 import { VIRSH_ENVIRONMENT } from './virsh.ts';
 

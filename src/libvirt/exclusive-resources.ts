@@ -1,5 +1,5 @@
 /** Lists what a guest takes from its host that no second guest can use at the same time. */
-import { descendants, find, memoized, readTree, type XmlNode } from '../config/xml/tree.ts';
+import { descendants, find, memoized, readTree, type XmlNode } from '#src/base/xml/tree.ts';
 
 export interface ExclusiveResource {
   /** Identifies the resource, and names it in messages: `TCP port 5901`. */

@@ -1,5 +1,5 @@
 /** Finds the host interfaces to which a guest is connected (https://libvirt.org/formatdomain.html#network-interfaces). */
-import { find, memoized, readTree, type XmlNode } from '../config/xml/tree.ts';
+import { find, memoized, readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import type { Virsh } from './virsh.ts';
 
 export interface GuestInterface {

@@ -1,5 +1,5 @@
 /** Lists the devices, directories and sockets of the host that a domain refers to, apart from its disks and boot files. */
-import { find, type XmlNode } from '../config/xml/tree.ts';
+import { find, type XmlNode } from '#src/base/xml/tree.ts';
 
 /** The storage commands keep a guest's CD images in this directory on each node. */
 export const MEDIA_DIRECTORY = '/var/lib/libvirt/images/picket';

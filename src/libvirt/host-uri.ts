@@ -1,5 +1,5 @@
 /** Selects the local libvirt URI: Xen on a Xen host, and QEMU otherwise. */
-import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Files, readTextOrEmpty } from '#src/base/ports.ts';
 
 export const QEMU_URI = 'qemu:///system';
 export const XEN_URI = 'xen:///';

@@ -1,5 +1,5 @@
 /** Keeps connections to libvirt open between calls, because opening and closing one costs more than a query. */
-import type { Cancel, Clock, Commands, Millis } from '#src/host/ports.ts';
+import type { Cancel, Clock, Commands, Millis } from '#src/base/ports.ts';
 import type { Rpc } from './rpc.ts';
 
 type Dial = Commands['dial'];

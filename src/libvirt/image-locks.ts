@@ -1,5 +1,5 @@
 /** Determines who can hold QEMU's lock on a disk image, which depends on the file system that contains the image. */
-import type { Commands, Millis } from '#src/host/ports.ts';
+import type { Commands, Millis } from '#src/base/ports.ts';
 
 /** File systems whose files are the same on every host that mounts them. */
 export const SHARED: readonly string[] = [

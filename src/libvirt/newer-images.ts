@@ -2,7 +2,7 @@
  * Verifies that the disk images in a guest's definition contain its latest writes. libvirt reports no event for a
  * snapshot, so a host can crash before Picket has recorded one. The image files are then the only evidence.
  */
-import type { Commands, Millis } from '#src/host/ports.ts';
+import type { Commands, Millis } from '#src/base/ports.ts';
 import { runScript } from './shell.ts';
 
 export interface ImageToStart {

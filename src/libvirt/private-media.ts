@@ -1,5 +1,5 @@
 /** Limits the copies of CD images to root and QEMU, because an installer may contain passwords and keys. */
-import type { Commands, Millis } from '#src/host/ports.ts';
+import type { Commands, Millis } from '#src/base/ports.ts';
 import { MEDIA_DIRECTORY } from './host-paths.ts';
 import { runScript } from './shell.ts';
 

@@ -1,5 +1,5 @@
 /** Recovers the cause of a failed start, which libvirt's error lacks if virtlogd has not yet written QEMU's output. */
-import type { Commands } from '#src/host/ports.ts';
+import type { Commands } from '#src/base/ports.ts';
 import { type Answer, QUERY_MS, VIRSH_ENVIRONMENT } from './virsh.ts';
 import { lastError } from './virsh-errors.ts';
 

@@ -3,7 +3,7 @@
  * start once an update has removed one. With `check='none'`, the guest boots without that feature. libvirt still checks
  * each migration against the features of the running guest.
  */
-import { find, readTree } from '#src/config/xml/tree.ts';
+import { find, readTree } from '#src/base/xml/tree.ts';
 
 /** Takes a definition as libvirt prints it. One that an operator has written, or that has `check='full'`, is unchanged. */
 export function withRelaxedCpu(xml: string): string {

@@ -3,7 +3,7 @@
  * (https://libvirt.org/kbase/internals/rpc.html). The protocol numbers are stable, because libvirt supports old
  * clients.
  */
-import type { Cancel, Clock, Commands, Millis } from '#src/host/ports.ts';
+import type { Cancel, Clock, Commands, Millis } from '#src/base/ports.ts';
 import { createXdrReader, joined, text, word } from './xdr.ts';
 
 export interface Rpc {

@@ -2,8 +2,8 @@
  * The host CPU as a running guest sees it. An update of QEMU or of the microcode changes what libvirt reports, but not what
  * the guest has detected. The first report for each QEMU process is therefore kept in a note, which survives a daemon restart.
  */
-import { readTree } from '#src/config/xml/tree.ts';
-import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Files, readTextOrEmpty } from '#src/base/ports.ts';
+import { readTree } from '#src/base/xml/tree.ts';
 import { type Cpu, type HostCpu, isComparable, queryHostCpu } from './cpu-features.ts';
 import { type DomainDefinition, parseDomain } from './domain-xml.ts';
 import type { Virsh } from './virsh.ts';

@@ -1,5 +1,5 @@
 /** Runs shell scripts for file access, so that storage that hangs cannot block the daemon. */
-import type { Commands, Millis } from '#src/host/ports.ts';
+import type { Commands, Millis } from '#src/base/ports.ts';
 import { VIRSH_ENVIRONMENT } from './virsh.ts';
 
 export interface Script {

@@ -1,5 +1,5 @@
 /** Detects which systemd units run libvirt. Newer distributions enable one daemon per hypervisor instead of libvirtd. */
-import type { Files } from '#src/host/ports.ts';
+import type { Files } from '#src/base/ports.ts';
 
 const ENABLED_SOCKETS = '/etc/systemd/system/sockets.target.wants';
 

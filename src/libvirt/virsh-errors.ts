@@ -1,7 +1,6 @@
 /** Translates virsh errors into readable messages, and detects conditions that only its text reveals (LC_ALL=C). */
-
-import { abridgedOutput } from '#src/config/secrets/abridged-output.ts';
-import { changedKeyText, hostWithChangedKey } from '#src/host/changed-host-key.ts';
+import { changedKeyText, hostWithChangedKey } from '#src/base/changed-host-key.ts';
+import { abridgedOutput } from '#src/base/secrets/abridged-output.ts';
 import { REFUSAL, type Refusal } from './refusal.ts';
 
 const LONGEST = 400;

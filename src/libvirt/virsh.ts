@@ -1,8 +1,7 @@
 /** Calls libvirt with virsh arguments and a timeout, and distinguishes an error reply from no response. */
-
-import { hostWithChangedKey } from '#src/host/changed-host-key.ts';
-import type { Clock, Commands, Millis, ProcessId } from '#src/host/ports.ts';
-import { USUAL_PATH } from '#src/host/usual-path.ts';
+import { hostWithChangedKey } from '#src/base/changed-host-key.ts';
+import type { Clock, Commands, Millis, ProcessId } from '#src/base/ports.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
 import { askDaemon, type DaemonOutcome, SOCKETS } from './daemon-socket.ts';
 import { type Reading, readingOf } from './readings.ts';
 import type { Refusal } from './refusal.ts';

@@ -1,5 +1,5 @@
 /** Queries Xen with `xl` for information that libvirt does not provide: its memory and its live domains. */
-import type { CommandOutcome, Commands, Millis } from '#src/host/ports.ts';
+import type { CommandOutcome, Commands, Millis } from '#src/base/ports.ts';
 import { VIRSH_ENVIRONMENT } from './virsh.ts';
 
 type Ports = Pick<Commands, 'run'>;

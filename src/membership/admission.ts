@@ -1,5 +1,5 @@
 /** Selects the candidates for the next view: this node and every peer that is alive, reachable and not barred. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
 import type { Agreement } from './agreement.ts';
 import { sameIncarnation } from './epoch.ts';

@@ -4,7 +4,7 @@
  * A starting node has no installed view. It neither executes nor issues commands until it has accepted and installed
  * one. All state is fsynced before it is sent. Services and fencing are left to the `AgreementHost`.
  */
-import { type Clock, HostError, type Log, type Millis } from '#src/host/ports.ts';
+import { type Clock, HostError, type Log, type Millis } from '#src/base/ports.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
 import { createDurableBox, type DurableBox } from './durable-box.ts';

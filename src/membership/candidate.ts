@@ -2,7 +2,7 @@
  * A new incarnation of a peer that has not yet echoed a heartbeat from this node. Its heartbeats could be replayed, so
  * they are echoed but have no other effect.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
 import { sameIncarnation } from './epoch.ts';
 import type { Incarnation } from './types.ts';

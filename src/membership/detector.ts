@@ -5,7 +5,7 @@
  * time given by `nextCheck`, and acts on the changes. A link is up only if it works in both directions: the peer's
  * heartbeats arrive, and their echoes show that ours arrive too.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Echo, Heartbeat } from '#src/wire/types.ts';
 import { type Candidate, candidateHeardAt, hearCandidate } from './candidate.ts';
 import { compareIncarnations, sameIncarnation } from './epoch.ts';

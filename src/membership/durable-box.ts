@@ -1,5 +1,5 @@
 /** The durable agreement state. Updates are serialized, and `state` always reflects the last completed write. */
-import { type Clock, HostError, type Millis } from '#src/host/ports.ts';
+import { type Clock, HostError, type Millis } from '#src/base/ports.ts';
 import { isDiskFull, isDiskReadOnly } from './durable-directory.ts';
 import { toLedger } from './ledger.ts';
 import type { DurableState, LedgerStore } from './ledger-store.ts';

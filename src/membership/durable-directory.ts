@@ -2,7 +2,7 @@
  * The directory for files that a node must not lose. Space is reserved for each of them, so that a full disk does not
  * prevent a write. The space is never released, because the program that filled the disk would take it too.
  */
-import { type Files, HostError } from '#src/host/ports.ts';
+import { type Files, HostError } from '#src/base/ports.ts';
 
 /** The reserved bytes by file name. A ledger of a thousand services fits, and the start counter needs only one block. */
 const RESERVED = { ledger: 1024 * 1024, starts: 1 } as const;

@@ -3,7 +3,7 @@
  * that is fenced by its own watchdog. That node then loses its majority and stops feeding the watchdog, and the other
  * nodes can calculate from their last echo when it must have been reset.
  */
-import type { Clock, Millis } from '#src/host/ports.ts';
+import type { Clock, Millis } from '#src/base/ports.ts';
 import type { Echo } from '#src/wire/types.ts';
 import type { Detector } from './detector.ts';
 import type { MembershipDelegate } from './membership-types.ts';

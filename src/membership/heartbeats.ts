@@ -1,6 +1,4 @@
 /** Sends this node's heartbeats on every link once per keepalive, and receives the peers' heartbeats. */
-
-import { COMMON_ID } from '#src/config/key-file.ts';
 import {
   type Address,
   type Cancel,
@@ -8,7 +6,8 @@ import {
   type Host,
   HostError,
   type Millis,
-} from '#src/host/ports.ts';
+} from '#src/base/ports.ts';
+import { COMMON_ID } from '#src/config/key-file.ts';
 import { createBinding } from '#src/wire/binding.ts';
 import { decodeHeartbeat, encodeHeartbeat } from '#src/wire/heartbeat-codec.ts';
 import { isOfLaterFormat, keyIdOf, SEAL_BYTES, type Sealer } from '#src/wire/seal.ts';

@@ -1,5 +1,5 @@
 /** Counts durations in fixed buckets, which bounds memory use at the cost of a few percent of precision. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 
 export interface Quantiles {
   readonly count: number;

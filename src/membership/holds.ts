@@ -9,7 +9,7 @@
  * port is closed, whereas a host without power does not. A firewall may drop those reports, so this rule applies only
  * after the first one has arrived.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { sameIncarnation } from './epoch.ts';
 import type { Incarnation, Member, NodeId } from './types.ts';
 

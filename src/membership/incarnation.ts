@@ -1,5 +1,5 @@
 /** Identifies this run of the daemon by the kernel's boot ID and a persistent start counter. */
-import { type Files, HostError, readText } from '#src/host/ports.ts';
+import { type Files, HostError, readText } from '#src/base/ports.ts';
 import type { DiskCheck } from './durable-box.ts';
 import { type DurableDirectory, isDiskFull, isDiskReadOnly } from './durable-directory.ts';
 import type { Incarnation } from './types.ts';

@@ -2,7 +2,7 @@
  * Answers the keeper of a peer (cluster/quorum/lease-keeper.ts), which uses the witness's protocol with the same protection
  * against replays. The daemon answers on the heartbeat port, and this host's keeper on its own port.
  */
-import type { Random } from '#src/host/ports.ts';
+import type { Random } from '#src/base/ports.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { createSealer, type Sealer } from '#src/wire/seal.ts';
 import { decodeWitnessRequest, encodeWitnessAnswer } from '#src/wire/witness-codec.ts';

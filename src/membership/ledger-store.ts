@@ -5,7 +5,7 @@
  * with empty state, which makes it wait for the other nodes. A file in a newer format is not corrupt. It contains
  * operators' directives, so the node refuses to start without it.
  */
-import type { Files, Log } from '#src/host/ports.ts';
+import type { Files, Log } from '#src/base/ports.ts';
 import { valueText } from '#src/wire/epochs.ts';
 import { LaterFormatError, readStored, writeStored } from '#src/wire/stored.ts';
 import type { DurableDirectory } from './durable-directory.ts';

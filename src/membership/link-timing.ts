@@ -4,7 +4,7 @@
  * An echo gives the round-trip time after subtracting the time that the peer held it. The interval since the previous
  * heartbeat gives the jitter.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { createHistogram, type Quantiles } from './histogram.ts';
 import type { NodeId } from './types.ts';
 

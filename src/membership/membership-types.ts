@@ -1,6 +1,6 @@
 /** The configuration and dependencies of membership, and the delegate through which it calls the node. */
+import type { Host, Kernel, Log, Millis } from '#src/base/ports.ts';
 import type { HeartbeatConfig } from '#src/config/model.ts';
-import type { Host, Kernel, Log, Millis } from '#src/host/ports.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import type { decodeHeartbeat } from '#src/wire/heartbeat-codec.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';

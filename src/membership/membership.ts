@@ -3,8 +3,8 @@
  *
  * Membership decides which nodes are in the view and maintains the ledger. The delegate acts on the view.
  */
+import type { Millis } from '#src/base/ports.ts';
 import { peerGrace } from '#src/config/membership/peer-grace.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { createSealer, type Sealer } from '#src/wire/seal.ts';

@@ -3,7 +3,7 @@
  * its keeper, or its kernel's reports of a closed port. Those reports do not identify the boot, so they count only if the
  * host has not been silent for a deadtime. The result can delay a fence, but proves nothing.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
 import { MISSED_KEEPALIVES } from './peer-machine.ts';
 import type { NodeId } from './types.ts';

@@ -1,5 +1,5 @@
 /** Composes this node's heartbeats. */
-import type { Clock, Kernel, Millis } from '#src/host/ports.ts';
+import type { Clock, Kernel, Millis } from '#src/base/ports.ts';
 import { OWN_ABILITIES } from '#src/wire/abilities.ts';
 import type { Carrier, Heartbeat, HeartbeatState } from '#src/wire/types.ts';
 import { BUNDLED_COMMIT, VERSION } from '#src/wire/version.ts';

@@ -1,5 +1,5 @@
 /** State of each link to a peer. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Echo } from '#src/wire/types.ts';
 
 export interface Link {

@@ -1,5 +1,5 @@
 /** A peer as this node sees it now. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Ability, Echo, Heartbeat } from '#src/wire/types.ts';
 import type { PeerState } from './peer-machine.ts';
 import type { Incarnation, NodeId } from './types.ts';

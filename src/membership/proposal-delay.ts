@@ -9,7 +9,7 @@
  * | its members changed within a keepalive | the rest of a partition will follow  | a keepalive               |
  * | a live peer cannot participate yet     | the view would mark the peer as lost | a deadtime per peer       |
  */
-import type { Millis, Random } from '#src/host/ports.ts';
+import type { Millis, Random } from '#src/base/ports.ts';
 import { includesMember } from './epoch.ts';
 import type { MembershipConfig } from './membership-types.ts';
 import type { Member, NodeId, View } from './types.ts';

@@ -1,5 +1,5 @@
 /** Decides when this node proposes a view, and with which members. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { includesMember, sameMember, sameMembers } from './epoch.ts';
 import type { StartUpDecision } from './start-up.ts';
 import type { Member, NodeId, View } from './types.ts';

@@ -1,7 +1,7 @@
 /**
  * Periodically checks whether this node should propose a view, and proposes it. The rules are in proposal-policy.ts.
  */
-import { afterPeriod, type Cancel, type Clock, type Log, type Millis, type Random } from '#src/host/ports.ts';
+import { afterPeriod, type Cancel, type Clock, type Log, type Millis, type Random } from '#src/base/ports.ts';
 import type { Admission, AdmissionDeps } from './admission.ts';
 import type { Detector } from './detector.ts';
 import { includesMember, sameIncarnation, sameMembers } from './epoch.ts';

@@ -2,7 +2,7 @@
  * Tracks rejected datagrams per peer, so that a wrong key is not mistaken for a cable fault. Only configured addresses
  * are tracked. Datagrams from other addresses use no memory and produce one log line per minute.
  */
-import type { Address, Log, Millis } from '#src/host/ports.ts';
+import type { Address, Log, Millis } from '#src/base/ports.ts';
 import { VERSION } from '#src/wire/version.ts';
 import type { PeerView, RefusedFor } from './peer-view.ts';
 import type { HeartbeatLink, NodeId } from './types.ts';

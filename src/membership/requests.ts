@@ -1,5 +1,5 @@
 /** Sends an agreement request to a member. Returns the expected reply, or throws an error that names the cause. */
-import { errorMessage, type Millis } from '#src/host/ports.ts';
+import { errorMessage, type Millis } from '#src/base/ports.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import { sameEpoch } from './epoch.ts';
 import type { Epoch, Member, NodeId } from './types.ts';

@@ -2,7 +2,7 @@
  * Announces this daemon's restart, and holds requests to a restarting peer until it returns. The peer's services keep
  * running during the restart, so no decisions are made about them.
  */
-import { type Clock, type Log, type Millis, pause } from '#src/host/ports.ts';
+import { type Clock, type Log, type Millis, pause } from '#src/base/ports.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import type { SessionPool } from '#src/wire/session-pool.ts';
 import type { Heartbeat } from '#src/wire/types.ts';

@@ -1,5 +1,5 @@
 /** Chooses the link for each session, and moves the session when that link fails. */
-import type { Address, Millis } from '#src/host/ports.ts';
+import type { Address, Millis } from '#src/base/ports.ts';
 import type { SessionPool } from '#src/wire/session-pool.ts';
 import { LONGEST_PACKET, type PathMtu } from './path-mtu.ts';
 import type { LinkView, PeerView } from './peer-view.ts';

@@ -8,7 +8,7 @@
  * A member queries its coordinator, and the coordinator queries every member. Each replies whether that exact view is
  * active. A stalled coordinator replies only after its own check. The view is abandoned unless all replies confirm it.
  */
-import type { Clock, Log, Millis } from '#src/host/ports.ts';
+import type { Clock, Log, Millis } from '#src/base/ports.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import type { Agreement } from './agreement.ts';
 import { includesMember, sameEpoch, sameMember } from './epoch.ts';

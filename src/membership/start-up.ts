@@ -7,7 +7,7 @@
  * boot is not stale, so it keeps the proofs that its predecessor relied on. In a two-node cluster, it may also fence just
  * as its predecessor could.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { nodeRecord } from './ledger.ts';
 import { isProvenDown } from './lost.ts';
 import { MISSED_KEEPALIVES } from './peer-machine.ts';

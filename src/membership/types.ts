@@ -1,5 +1,5 @@
 /** Re-exports the agreement types, which are defined in src/wire because they are sent between nodes. */
-import type { Address } from '#src/host/ports.ts';
+import type { Address } from '#src/base/ports.ts';
 import type { NodeId } from '#src/wire/types.ts';
 
 export type {

@@ -5,7 +5,7 @@
  * event loop iteration, or by a warntime after a long stall, because a healthy peer may need that long to echo our
  * heartbeats again.
  */
-import type { Cancel, Clock, Log, Millis } from '#src/host/ports.ts';
+import type { Cancel, Clock, Log, Millis } from '#src/base/ports.ts';
 import type { Detector, PeerChange } from './detector.ts';
 
 export interface Verdicts {

@@ -2,7 +2,7 @@
  * On the coordinator, resends `activate` to members that report no view, in case the message was lost. A node that has
  * just joined would otherwise wait indefinitely for admission to a view that already includes it.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Detector } from './detector.ts';
 import { sameEpoch, sameIncarnation, sameMember } from './epoch.ts';
 import type { StallCheckDeps } from './stall-check.ts';

@@ -1,5 +1,5 @@
 /** Detects live peers that keep reporting no active view, as a node does when it cannot write its ledger. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
 import type { NodeId } from './types.ts';
 

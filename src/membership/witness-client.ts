@@ -12,7 +12,7 @@ import {
   type Host,
   HostError,
   type Millis,
-} from '#src/host/ports.ts';
+} from '#src/base/ports.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { createSealer, type Sealer } from '#src/wire/seal.ts';
 import { decodeWitnessAnswer, encodeWitnessRequest } from '#src/wire/witness-codec.ts';

@@ -1,6 +1,6 @@
 /** Queries this host by running small programs. Each has a timeout, and a hung one blocks nothing else. */
+import type { CommandOutcome, Commands, Millis } from '#src/base/ports.ts';
 import { type Distribution, OS_RELEASE, parseDistribution } from '#src/conditions/packages.ts';
-import type { CommandOutcome, Commands, Millis } from '#src/host/ports.ts';
 
 export interface AskPorts {
   readonly commands: Pick<Commands, 'run'>;

@@ -3,17 +3,16 @@
  * the host, and fence agents that reject their configuration. It has no side effects. Both `picket check` and requests
  * from other nodes use it.
  */
-
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import { type Clock, type Commands, type Files, type Millis, NO_LOG, pause } from '#src/base/ports.ts';
+import { mapTexts } from '#src/base/safe-text.ts';
+import { mapInSlices } from '#src/base/time-slices.ts';
 import { readDistribution } from '#src/conditions/packages.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { ConfigProblem, ServiceConfig } from '#src/config/model.ts';
 import { createProblems, firstProblems, type Problems, sortProblems } from '#src/config/reading/problems.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import { mapTexts } from '#src/config/safe-text.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { checkAgents } from '#src/fencing/agents/check-agents.ts';
-import { type Clock, type Commands, type Files, type Millis, NO_LOG, pause } from '#src/host/ports.ts';
-import { mapInSlices } from '#src/host/time-slices.ts';
 import { hostObjections } from '#src/resources/node/host-objections.ts';
 import { createResourceRunner } from '#src/resources/node/resource-runner.ts';
 import { evaluate, type HostFinding, preventsStart } from './evaluate.ts';

@@ -1,6 +1,6 @@
 /** Collects the requirements that a cluster.xml places on one node, for its services and for the cluster itself. */
-import type { AgentRegistry } from '#src/agents/agent.ts';
 import { placeOfNode } from '#src/config/addresses/conflicts.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import { SENDMAIL } from '#src/config/alerts.ts';
 import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';

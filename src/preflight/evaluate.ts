@@ -1,7 +1,6 @@
 /** The list of host checks, and the evaluator that runs it for `picket check`, doctor, plans and the readiness. */
-
-import type { Clock, CommandOutcome, Commands } from '#src/host/ports.ts';
-import { mapInSlices } from '#src/host/time-slices.ts';
+import type { Clock, CommandOutcome, Commands } from '#src/base/ports.ts';
+import { mapInSlices } from '#src/base/time-slices.ts';
 import { accountFindings } from './accounts.ts';
 import { ANSWER_WITHIN, type AskPorts } from './ask-host.ts';
 import { drbdFindings } from './drbd/resource-check.ts';

@@ -2,6 +2,7 @@
  * Derives the problems of a host from its facts. The daemon raises the errors among them as conditions
  * (reporting/diagnostics/host-watch.ts). `picket doctor` prints all of them, also for an older daemon or without one.
  */
+import type { HostFacts } from '#src/api/types/host-facts.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { HostFaultCode } from '#src/conditions/host-faults.ts';
@@ -10,7 +11,6 @@ import { picket } from '#src/conditions/picket.ts';
 import { run, type Step } from '#src/conditions/step.ts';
 import type { Area, Condition, Facts } from '#src/conditions/types.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
-import type { HostFacts } from './host-facts.ts';
 
 export interface HostProblem extends Condition {
   readonly node: string;

@@ -1,14 +1,14 @@
 /** Inspects picketd's unit, the clock and the disks for `picket doctor`. Has no side effects and never hangs. */
 import { probedAddress, probeProgram } from '#src/agents/mapped/duplicate-address.ts';
+import type { ClockFacts, DiskFacts, HostFacts, MissingProbe, UnitFacts } from '#src/api/types/host-facts.ts';
+import type { Clock, Commands, Files, Millis } from '#src/base/ports.ts';
 import { readDistribution } from '#src/conditions/packages.ts';
 import type { Area } from '#src/conditions/types.ts';
 import { BACKUP_SETTINGS, hasUnsafeRetention } from '#src/config/backup-recipes.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import type { Clock, Commands, Files, Millis } from '#src/host/ports.ts';
 import { type AskPorts, answerOf, ask } from './ask-host.ts';
 import { backingDisksHere } from './drbd/backing-disks.ts';
-import type { ClockFacts, DiskFacts, HostFacts, MissingProbe, UnitFacts } from './host-facts.ts';
 import { sharedVolumes } from './lockspaces/volume-sizes.ts';
 import { isActive, isEnabled, propertiesOf, unitStates } from './unit-states.ts';
 

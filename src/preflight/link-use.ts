@@ -1,6 +1,6 @@
 /** Detects what else uses the network of a host's address, in order to find the private link between the nodes. */
-import { canonicalIp } from '#src/config/addresses/address.ts';
-import { parseJson } from '#src/host/json.ts';
+import { canonicalIp } from '#src/base/address.ts';
+import { parseJson } from '#src/base/json.ts';
 
 export interface LinkUse {
   /** The bridge that has the address, or that uses the same network card. Guests connect to a bridge. */

@@ -1,21 +1,21 @@
 /** Lists the TCP ports of this host that DRBD, the lock manager and live migration need, and how to test each safely. */
-import type { AgentRegistry } from '#src/agents/agent.ts';
 import { driverOf } from '#src/agents/vm/driver.ts';
 import { routesTo } from '#src/agents/vm/migrate-command.ts';
 import { hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
-import { canonicalIp } from '#src/config/addresses/address.ts';
+import { MIGRATION_PORTS, type NeededPort } from '#src/api/types/host-facts.ts';
+import { canonicalIp } from '#src/base/address.ts';
+import type { Drbd } from '#src/base/ports.ts';
 import { isLoopback } from '#src/config/addresses/conflicts.ts';
 import { migrationAddresses } from '#src/config/addresses/migration.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import type { Drbd } from '#src/host/ports.ts';
+import { parseDefinitions, valuesOf } from '#src/drbd/definitions.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { migrantOf, migratable } from '#src/resources/migratable.ts';
 import { type AskPorts, ask, askAsRoot } from './ask-host.ts';
-import { parseDefinitions, valuesOf } from './drbd/definitions.ts';
 import { nodesMeant } from './drbd/hosts-check.ts';
-import { MIGRATION_PORTS, type NeededPort } from './host-facts.ts';
 import { lockspaceUses } from './lockspaces/use.ts';
 
 interface Input extends AskPorts {

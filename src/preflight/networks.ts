@@ -3,10 +3,10 @@ import { parseInterfaces } from '#src/agents/interfaces.ts';
 import { IP, ipOf } from '#src/agents/mapped/addresses.ts';
 import { isOn } from '#src/agents/mapped/attribute-kinds.ts';
 import { parametersOf } from '#src/agents/mapped/mapped-type.ts';
+import { ipBits } from '#src/base/address.ts';
+import { parseJson } from '#src/base/json.ts';
 import { advise } from '#src/conditions/advise.ts';
-import { ipBits } from '#src/config/addresses/address.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
-import { parseJson } from '#src/host/json.ts';
 import { type AskPorts, ask } from './ask-host.ts';
 import type { HostItem, RequirementOf, UnmetRequirement } from './requirements.ts';
 

@@ -2,7 +2,7 @@
  * Checks paths with a shell script that forks one process per directory. A dead NFS server blocks any process that
  * accesses its files, and a few such calls in the daemon would block all of its own file I/O.
  */
-import { nearest } from '#src/config/suggest.ts';
+import { nearest } from '#src/base/suggest.ts';
 import { type AskPorts, ask, askForPartialOutput } from './ask-host.ts';
 
 export interface Observation {

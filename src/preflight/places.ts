@@ -1,5 +1,5 @@
 /** Finds the position of a resource, or one of its attributes, in cluster.xml. */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import { primaryOf } from '#src/config/grammar/resource-rules.ts';
 import type { Place } from '#src/config/reading/problems.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';

@@ -1,5 +1,5 @@
 /** Collects the host checks for a cluster.xml. The result is plain data, so that this can run in a worker thread. */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { DeviceUse, FencePlaces } from '#src/config/fencing/fence-places.ts';
 import type { ClusterConfig, ConfigProblem, ServiceConfig } from '#src/config/model.ts';
 import { createProblems, type Place } from '#src/config/reading/problems.ts';

@@ -1,6 +1,6 @@
 /** Detects whether this host reaches an address over a network that guests or other machines use too. */
-import { canonicalIp } from '#src/config/addresses/address.ts';
-import { parseJson } from '#src/host/json.ts';
+import { canonicalIp } from '#src/base/address.ts';
+import { parseJson } from '#src/base/json.ts';
 import { type AskPorts, ask } from './ask-host.ts';
 import { LIST_ADDRESSES, LIST_ROUTES, parseLinkUses } from './link-use.ts';
 

@@ -1,10 +1,10 @@
 /** Derives the problems of a host's DRBD resources and shared volumes. See host-problems.ts. */
-import { listFaults, unready } from '#src/agents/drbd/condition.ts';
+import type { HostFacts } from '#src/api/types/host-facts.ts';
+import type { DrbdProblem, DrbdResource } from '#src/base/ports.ts';
 import { bytes } from '#src/conditions/format.ts';
 import type { HostFaultCode } from '#src/conditions/host-faults.ts';
 import { run, type Step, whenRepaired } from '#src/conditions/step.ts';
-import type { DrbdProblem, DrbdResource } from '#src/host/ports.ts';
-import type { HostFacts } from './host-facts.ts';
+import { listFaults, unready } from '#src/drbd/condition.ts';
 import { type HostProblem, hostProblem, type ProblemDetails } from './host-problems.ts';
 
 /** The resources in `spare` are not in use, so their problems are only warnings. */

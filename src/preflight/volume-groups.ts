@@ -1,6 +1,6 @@
 /** Checks that the volume groups exist on this host, and that the shared ones use this cluster's DLM for their locks. */
+import { suggestion } from '#src/base/suggest.ts';
 import { advise } from '#src/conditions/advise.ts';
-import { suggestion } from '#src/config/suggest.ts';
 import { type AskPorts, askAsRoot } from './ask-host.ts';
 import type { Requirement, RequirementOf, UnmetRequirement } from './requirements.ts';
 

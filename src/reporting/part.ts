@@ -1,18 +1,18 @@
 /** What a reporting part is, and everything that it can access. */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { HostFacts, NeededPort } from '#src/api/types/host-facts.ts';
 import type { GatherReport } from '#src/api/types/report.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import type { Drbd, Host, Log, Taps } from '#src/base/ports.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Monitor } from '#src/cluster/base/monitor.ts';
 import type { Actions, Core, Methods, Notice, PartName, Remote } from '#src/cluster/reporter/contract.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { KeyProblem } from '#src/config/key-file.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import type { Drbd, Host, Log, Taps } from '#src/host/ports.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import type { HostFacts, NeededPort } from '#src/preflight/host-facts.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 
 /** The parts' own access to the host. A simulated host lacks most of the optional entries. */

@@ -1,5 +1,6 @@
 /** Runs the reporting parts. A part that throws or rejects is stopped and reported to the core, and the others continue. */
 import { invoke } from '#src/api/operation.ts';
+import { afterPeriod, type Clock } from '#src/base/ports.ts';
 import {
   type Actions,
   type Core,
@@ -10,7 +11,6 @@ import {
   remote,
 } from '#src/cluster/reporter/contract.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { afterPeriod, type Clock } from '#src/host/ports.ts';
 import { createContext } from './context.ts';
 import type { OtherParts, ReportingHost } from './part.ts';
 import { REGISTRY } from './registry.ts';

@@ -2,7 +2,7 @@
  * Tracks flapping services, which keep failing soon after a restart. Each restart in such a series is delayed longer,
  * and after several of them the service moves to another node. A series ends once the service has run for a minute.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Flapping, ServiceEntry } from './service-entry.ts';
 
 /** A service that has run for this long is considered stable. */

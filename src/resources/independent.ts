@@ -2,9 +2,9 @@
  * Decides which resources of a service may fail independently (`__independent_subtree`) and how they are recovered.
  * These are rgmanager's rules, used by subtree-recovery.ts and monitoring.ts.
  */
+import type { Millis } from '#src/base/ports.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder, stopOrderOf } from '#src/config/resources/order.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 /** A resource and its position in the service's tree. */
 export interface Place {

@@ -4,8 +4,7 @@
  * The service must consist of one guest and of storage that both nodes can use temporarily (replicated disks or shared
  * volumes). With two guests, one could migrate while the other stays behind.
  */
-
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { findService } from '#src/config/services/find.ts';

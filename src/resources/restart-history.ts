@@ -1,6 +1,6 @@
 /** Chooses how to recover a failed service: restart in place, relocate or disable. These are rgmanager's rules. */
+import type { Millis } from '#src/base/ports.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { shouldRelocate } from './flapping.ts';
 import type { Flapping } from './service-entry.ts';
 

@@ -1,6 +1,6 @@
 /** The ledger entry of a service: the snapshot of its state machine, with everything that a new coordinator needs. */
+import type { Millis } from '#src/base/ports.ts';
 import type { Cause } from '#src/conditions/types.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 /** The states of a service, with rgmanager's names. */
 export type ServiceState =

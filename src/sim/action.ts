@@ -2,9 +2,8 @@
  * The external events that can affect a simulated cluster: operator actions, and faults in power, cables, devices,
  * disks and clocks. A scenario is a list of timed actions, read from a file or generated from a seed.
  */
-
 import type { RestrictVerb, ServiceVerb } from '#src/api/types/commands.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Errno, InterfaceMode, SocketCall } from './interfaces.ts';
 import type { KernelVersion } from './lock-manager.ts';
 import type { WorkingResets } from './watchdog.ts';

@@ -3,10 +3,9 @@
  * a suggested command, verifies only its stated precondition against the real state, and runs it after a delay,
  * sometimes on another node. A missing or weak precondition therefore leads to an invariant violation.
  */
-
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { useAllData } from './drbd-operator.ts';
 import { type Although, asks, type OperatorParts, type Typed, type } from './operators.ts';
 import { createDice } from './random.ts';

@@ -1,7 +1,7 @@
 /** The resource agents of simulated daemons: the real DRBD agent and the `sim*` types. */
-import type { Agent, AgentRegistry } from '#src/agents/agent.ts';
 import { createDrbdAgent } from '#src/agents/drbd/drbd.ts';
 import { createRegistry } from '#src/agents/registry.ts';
+import type { Agent, AgentRegistry } from '#src/config/agent.ts';
 import { guestAgent } from './guest-agent.ts';
 import { MOUNT_PROGRAM } from './lock-manager.ts';
 import { change, simAgent } from './services.ts';

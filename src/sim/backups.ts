@@ -1,6 +1,6 @@
 /** A simulated `picket guest backup`: a process that reports to its daemon, but copies nothing. */
 import type { BackupReport } from '#src/api/types/backups.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Action } from './action.ts';
 import type { SimHost } from './host.ts';
 import type { Program } from './processes.ts';

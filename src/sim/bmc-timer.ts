@@ -1,6 +1,6 @@
 /** The BMC timer as `<bmc_timer>` uses it: through the host's IPMI interface, and without an action. */
+import { type Cancel, HostError, type LocalBmc, type LocalTimer, type Millis } from '#src/base/ports.ts';
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
-import { type Cancel, HostError, type LocalBmc, type LocalTimer, type Millis } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
 import type { BmcWatchdog, SimWatchdog } from './watchdog.ts';

@@ -2,10 +2,10 @@
  * Simulates the guests' networks. The bridge `brN` of a host has the uplink `ethN`, which is the host's interface on
  * heartbeat link N (interfaces.ts). A daemon reads all of this from sysfs, as on a real host.
  */
+import type { Millis, Taps } from '#src/base/ports.ts';
 import type { GuestNetworks, NetworkedGuest } from '#src/cluster/base/node-deps.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import type { Millis, Taps } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
 import type { Network } from './network.ts';

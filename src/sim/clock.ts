@@ -2,7 +2,7 @@
  * Virtual time for a simulated world. All events run on one timeline in chronological order, and simultaneous events
  * run in the order in which they were scheduled. The real clock is never used.
  */
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
 import type { Life } from './life.ts';
 
 /** The run of a daemon that a timer belongs to. */

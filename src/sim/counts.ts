@@ -1,5 +1,5 @@
 /** Statistics for a run, which show that faults actually occurred and services actually moved. */
-import type { LogFields } from '#src/host/ports.ts';
+import type { LogFields } from '#src/base/ports.ts';
 
 /** The cases in which a rule is not checked, or in which the run helps Picket. The first five are the price of safety. */
 export const EXEMPTIONS = {

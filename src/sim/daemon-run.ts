@@ -1,8 +1,7 @@
 /** Runs the daemon on a simulated host. This mirrors src/apps/daemon/run.ts with simulated ports. */
-
-import type { AgentRegistry } from '#src/agents/agent.ts';
-import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
+import type { Files, LocalBmc, Log, Millis, Watchdogs } from '#src/base/ports.ts';
+import { isSecretName } from '#src/base/secrets/secret-parts.ts';
 import { createConfigStore } from '#src/cluster/base/config-store.ts';
 import type {
   Configuration,
@@ -16,12 +15,12 @@ import { watchStateDisk } from '#src/cluster/health/state-disk.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { EventScope } from '#src/conditions/events/catalog.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { secretsAmong } from '#src/config/secrets/redactor.ts';
-import { isSecretName } from '#src/config/secrets/secret-parts.ts';
+import { createDrbd } from '#src/drbd/drbd-tools.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
-import type { Files, LocalBmc, Log, Millis, Watchdogs } from '#src/host/ports.ts';
 import { createDurableDirectory } from '#src/membership/durable-directory.ts';
 import { nextIncarnation } from '#src/membership/incarnation.ts';
 import { toLedger } from '#src/membership/ledger.ts';

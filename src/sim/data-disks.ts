@@ -2,7 +2,7 @@
  * Simulates the speed of each host's data disk, which holds one volume for every DRBD device, and its kernel statistics.
  * A hang ends when the host loses power, as it does for a controller whose firmware has crashed.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Timeline } from './clock.ts';
 
 export type DiskSpeed = 'ok' | 'saturated' | 'crawls' | 'hangs';

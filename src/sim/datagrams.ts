@@ -1,5 +1,5 @@
 /** UDP for a simulated host. */
-import { type Address, type Datagrams, HostError } from '#src/host/ports.ts';
+import { type Address, type Datagrams, HostError } from '#src/base/ports.ts';
 import type { Life } from './life.ts';
 import type { Network, Place } from './network.ts';
 

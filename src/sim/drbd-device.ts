@@ -2,7 +2,7 @@
  * The state of a simulated DRBD device, and the rules of DRBD 8.4 that depend on its metadata: the state in which a
  * copy attaches (drbd_adm_attach), and the outcome of a connection attempt (drbd_sync_handshake).
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 
 type Disk = 'UpToDate' | 'Consistent' | 'Outdated' | 'Inconsistent';
 

@@ -3,7 +3,7 @@
  * that loses its peer suspends writes until the handler confirms that the peer is off or Outdated. A host that
  * boots alone cannot determine whether its copy is current.
  */
-import type { Cancel, Millis } from '#src/host/ports.ts';
+import type { Cancel, Millis } from '#src/base/ports.ts';
 import type { Timeline } from './clock.ts';
 import { createDataDisks, type DataDisks } from './data-disks.ts';
 import {

@@ -3,9 +3,9 @@
  * every enabled service with an eligible node must run exactly once without operator help. An operator then cleans up
  * the services that require it (S7), and resolves each DRBD split brain that status reports.
  */
-
 import type { CommandResult, RestrictCommand, ServiceVerb } from '#src/api/types/commands.ts';
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { loopLimit } from '#src/cluster/fencing/fence-loop.ts';
 import { directive, rebootKey, standbyKey } from '#src/cluster/ledger/directive-records.ts';
@@ -14,7 +14,6 @@ import { wasPoweringOff } from '#src/cluster/ledger/shutdown-record.ts';
 import { type Code, hasCode } from '#src/conditions/catalog.ts';
 import type { StateCode } from '#src/conditions/states.ts';
 import type { FenceDevice } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import { dependentsOf } from '#src/resources/rules/dependents.ts';
 import { FAILURE_TIMEOUT } from '#src/resources/rules/failed-starts.ts';

@@ -1,5 +1,5 @@
 /** The Files port for one run of a daemon, backed by the host's simulated disk and /proc. */
-import { type Files, HostError } from '#src/host/ports.ts';
+import { type Files, HostError } from '#src/base/ports.ts';
 import { NET_DIRECTORY } from './bridges.ts';
 import type { Timeline } from './clock.ts';
 import type { Disk } from './disk.ts';

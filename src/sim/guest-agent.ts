@@ -1,6 +1,6 @@
 /** The agent of the type `simguest`: like `sim`, but it can migrate. */
-import type { Agent, Operation } from '#src/agents/agent.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
+import type { Agent, Operation } from '#src/config/agent.ts';
 import { change, simAgent } from './services.ts';
 
 const MIGRATION_MS: Millis = 30_000;

@@ -2,8 +2,7 @@
  * A simulated host with power, a persistent disk, programs and at most one daemon, which is the real `Node` on
  * simulated ports. Either the whole host or only its daemon can stall.
  */
-
-import { HostError, type Millis } from '#src/host/ports.ts';
+import { HostError, type Millis } from '#src/base/ports.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import type { KeyFile } from './action.ts';
 import { createSimBmcTimer, type SimBmcTimer } from './bmc-timer.ts';

@@ -1,6 +1,6 @@
 /** Runs the real keeper on a simulated host. */
+import type { KeptLease } from '#src/base/ports.ts';
 import { runLeaseKeeper } from '#src/cluster/quorum/lease-keeper.ts';
-import type { KeptLease } from '#src/host/ports.ts';
 import { createClock } from './clock.ts';
 import type { WorldParts } from './daemon-run.ts';
 import { createDatagrams } from './datagrams.ts';

@@ -9,7 +9,7 @@ import {
   type LockManager,
   type LockspaceEvent,
   type Millis,
-} from '#src/host/ports.ts';
+} from '#src/base/ports.ts';
 import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
 import type { Program, Run } from './processes.ts';

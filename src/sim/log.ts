@@ -1,5 +1,5 @@
 /** The combined log of all simulated daemons, with simulated timestamps. It is printed when a run fails. */
-import type { Log, LogFields } from '#src/host/ports.ts';
+import type { Log, LogFields } from '#src/base/ports.ts';
 
 export interface WorldLog {
   note(who: string, message: string): void;

@@ -2,8 +2,8 @@
  * The simulated network, which models connectivity, delay and packet loss on each link. Datagrams and sessions are
  * built on top of it.
  */
+import type { Address, Millis } from '#src/base/ports.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import type { Address, Millis } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';
 import { createInterfaces, type Interfaces } from './interfaces.ts';
 import type { Dice } from './random.ts';

@@ -6,8 +6,8 @@
  * A device with `outlet="1/2"` is the first of two PDU outlets that supply the host. It always works, and reports its own
  * state instead of the host's.
  */
+import type { Millis } from '#src/base/ports.ts';
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { DeviceMode } from './action.ts';
 import type { Timeline } from './clock.ts';
 import type { Program, Run } from './processes.ts';

@@ -2,8 +2,8 @@
  * The processes on a simulated host. Like real ones, they outlive the daemon that started them and end on power loss.
  * Each program is a function that runs in simulated time.
  */
-import type { Cancel, Command, CommandOutcome, Commands, ProcessId } from '#src/host/ports.ts';
-import { HostError } from '#src/host/ports.ts';
+import type { Cancel, Command, CommandOutcome, Commands, ProcessId } from '#src/base/ports.ts';
+import { HostError } from '#src/base/ports.ts';
 import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
 import type { StallGate } from './stall-gate.ts';

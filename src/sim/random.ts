@@ -1,5 +1,5 @@
 /** A seeded random number generator, the simulator's only source of randomness. It must not be used for keys. */
-import type { Random } from '#src/host/ports.ts';
+import type { Random } from '#src/base/ports.ts';
 
 export interface Dice extends Random {
   /** A number in low .. high. */

@@ -3,9 +3,9 @@
  * daemon's interface, so it does not matter whether a scenario, a test or the end of a run sends them.
  */
 import type { CommandResult, FenceCommand, ServiceVerb } from '#src/api/types/commands.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { rollingReboot } from '#src/cluster/ledger/planned-reboot-records.ts';
 import { standbyField } from '#src/cluster/reporter/directive-fields.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { SimHost } from './host.ts';
 import type { SimulatedNode } from './node.ts';
 

@@ -1,7 +1,7 @@
 /** The systemd units of simulated hosts. Each service has one, which the real check finds missing if a fault removes it. */
+import type { Commands } from '#src/base/ports.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import type { Commands } from '#src/host/ports.ts';
 import { WHOLE_FILE } from '#src/preflight/places.ts';
 import { checkRequirements } from '#src/preflight/service-fitness.ts';
 

@@ -1,6 +1,6 @@
 /** An operator whose command changes one node at a time. Like the CLI, it repeats its request until the change is done. */
 import type { StepResult } from '#src/api/types/rolling.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { configText } from './daemon-run.ts';
 import { sharedKeyFile } from './key-files.ts';
 import type { SimulatedNode } from './node.ts';

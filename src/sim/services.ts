@@ -2,9 +2,8 @@
  * Simulated services, the program that starts, stops and monitors them, and the agent that calls that program. Tests
  * can inject faults for a service on a node.
  */
-
-import type { Agent, Operation, OperationResult } from '#src/agents/agent.ts';
-import type { CommandOutcome } from '#src/host/ports.ts';
+import type { CommandOutcome } from '#src/base/ports.ts';
+import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
 import type { Manner } from './action.ts';
 import type { Guest, GuestParts, Guests } from './guests.ts';
 import type { Program, Run } from './processes.ts';

@@ -3,7 +3,7 @@
  * the link is cut, and both ends give up after BREAK_MS. Killing a daemon closes its connections, but a power loss does
  * not.
  */
-import { type Address, type Connection, HostError, type Psk, type Sessions } from '#src/host/ports.ts';
+import { type Address, type Connection, HostError, type Psk, type Sessions } from '#src/base/ports.ts';
 import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
 import { HOST_MTU, type Network } from './network.ts';

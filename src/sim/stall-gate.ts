@@ -2,7 +2,7 @@
  * Stalls a host or a daemon. Events are queued during the stall and delivered when it ends. As in a real event loop,
  * timers run before external input.
  */
-import type { Clock } from '#src/host/ports.ts';
+import type { Clock } from '#src/base/ports.ts';
 
 export interface StallGate {
   readonly still: boolean;

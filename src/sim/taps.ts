@@ -1,5 +1,5 @@
 /** Simulates Picket's own ports on the guests' bridges (bridges.ts). Frames arrive without a delay. */
-import type { Taps } from '#src/host/ports.ts';
+import type { Taps } from '#src/base/ports.ts';
 import type { Life } from './life.ts';
 
 export interface Segments {

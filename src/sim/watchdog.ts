@@ -3,9 +3,7 @@
  * the daemon. Only a magic close (writing V) or a power loss stops it. As on Linux, opening the device feeds it, and so
  * does any other close, including the one by which the kernel cleans up after a killed daemon.
  */
-import { encodeTestState } from '#src/cluster/quorum/watchdog-test.ts';
-import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
-import { sameJson } from '#src/host/json.ts';
+import { sameJson } from '#src/base/json.ts';
 import {
   type Cancel,
   HostError,
@@ -14,7 +12,9 @@ import {
   type Millis,
   type Watchdog,
   type Watchdogs,
-} from '#src/host/ports.ts';
+} from '#src/base/ports.ts';
+import { encodeTestState } from '#src/cluster/quorum/watchdog-test.ts';
+import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
 
@@ -34,7 +34,7 @@ export function passedDrill(identity = IDENTITY): Uint8Array {
   });
 }
 
-/** The resets that work: the watchdog's own, and the one in software that replaces it (host/reset-timer.ts). */
+/** The resets that work: the watchdog's own, and the one in software that replaces it (host/watchdog/reset-timer.ts). */
 export type WorkingResets = 'both' | 'hardware' | 'software' | 'nothing';
 
 /** The aspects of a watchdog that apply only if it is the BMC's. */
@@ -99,7 +99,7 @@ export function createSimWatchdog(
   const grants = new Map<string, Millis>();
   const keyOf = ({ peer, direction }: KeeperGrant): string => direction + peer;
 
-  /** See host/keeper-process.ts. */
+  /** See host/watchdog/keeper-process.ts. */
   function configureKeeper(settings: object | undefined): void {
     if (keeper !== undefined && !sameJson(keeper.settings, settings)) keeper.settings = settings;
     if (keeper !== undefined || settings === undefined) return;
@@ -193,7 +193,7 @@ export function createSimWatchdog(
     return started;
   }
 
-  /** See host/watchdog-feeder.ts. */
+  /** See host/watchdog/watchdog-feeder.ts. */
   function openFeeder(device: string, timeout: Millis, life: Life, leaseEnd: () => Millis): Watchdog {
     if (feeder === undefined && leaseEnd() <= timeline.now)
       throw new HostError('EIO', 'cannot start the feeder');

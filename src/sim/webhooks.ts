@@ -1,5 +1,5 @@
 /** The HTTP requests of a simulated host. A program represents the servers, and exits with 0 if it accepts a request. */
-import type { Commands, Millis, PostOutcome, Webhooks } from '#src/host/ports.ts';
+import type { Commands, Millis, PostOutcome, Webhooks } from '#src/base/ports.ts';
 
 export const HTTP_PROGRAM = 'http';
 

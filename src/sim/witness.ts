@@ -11,7 +11,7 @@ import {
   type Millis,
   pause,
   type Random,
-} from '#src/host/ports.ts';
+} from '#src/base/ports.ts';
 import { compareEpochs, sameEpoch } from '#src/membership/epoch.ts';
 import type { View } from '#src/membership/types.ts';
 import type { StoredVote } from '#src/membership/witness/rule.ts';

@@ -2,8 +2,8 @@
  * A simulated cluster of hosts that run the real daemon, with a network, power, fence devices and services, all driven
  * by one seed. The safety rules are checked against the real state after every step.
  */
-
 import type { ClusterEvent } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { HostCheck } from '#src/cluster/base/configuration.ts';
 import { differingResources } from '#src/cluster/ledger/difference-records.ts';
 import { copyRecordOf } from '#src/cluster/ledger/drbd-records.ts';
@@ -11,7 +11,6 @@ import type { EventScope } from '#src/conditions/events/catalog.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { parseFlag } from '#src/config/reading/attribute-values.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import type { KeyFile } from './action.ts';
 import { apply } from './apply-action.ts';

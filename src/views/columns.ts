@@ -1,6 +1,6 @@
 /** Plain-text tables. Each column is as wide as its content, and the last one wraps with a hanging indent. */
+import { oneLine } from '#src/base/safe-text.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 
 export type Paint = (text: string) => string;
 

@@ -1,7 +1,6 @@
 /** A service's history: its events, folded into one line for each thing that happened. */
-
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import { took } from '#src/config/elapsed-time.ts';
+import { took } from '#src/base/elapsed-time.ts';
 
 /** Steps of a start or a stop, which the service's own event also reports. */
 const STEPS = /^resource\.(starting|started|stopping|stopped)$/;

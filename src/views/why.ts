@@ -1,7 +1,7 @@
 /** Formats the answer of `picket why`. */
 import type { Why } from '#src/api/types/status.ts';
-import { oneLine } from '#src/config/safe-text.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { clockTime, since as sinceText } from '../conditions/times.ts';
 import { columns, type OutputStyle, wrap } from './columns.ts';
 

@@ -5,7 +5,7 @@
  * earlier, through its control socket. A bound socket stays open, and the kernel resumes using it when the address
  * returns.
  */
-import { type Cancel, type Clock, HostError, type Log, type Millis } from '#src/host/ports.ts';
+import { type Cancel, type Clock, HostError, type Log, type Millis } from '#src/base/ports.ts';
 
 export interface BindingDeps {
   /** The number of links. */

@@ -1,5 +1,5 @@
 /** Encodes and decodes heartbeats. Decoding checks every range, so its result is always well-formed. */
-import { BLOCKED } from '#src/host/ports.ts';
+import { BLOCKED } from '#src/base/ports.ts';
 import { readAbilities, writeAbilities } from './abilities.ts';
 import {
   readEpoch,

@@ -1,6 +1,6 @@
 /** Keys for datagrams and sessions, derived from the key file and the cluster's name. */
 import { hkdfSync } from 'node:crypto';
-import type { Psk } from '#src/host/ports.ts';
+import type { Psk } from '#src/base/ports.ts';
 
 /** One line of the key file. The id travels in the clear so that keys can be changed without downtime. */
 export interface SharedKey {

@@ -6,7 +6,7 @@
  * A piece is a frame that starts with 0, which no protobuf message does, followed by its kind. Only peers that report
  * their MTUs (Heartbeat.mtus) support pieces.
  */
-import { type Connection, FRAME_LIMIT } from '#src/host/ports.ts';
+import { type Connection, FRAME_LIMIT } from '#src/base/ports.ts';
 
 const MARK = 0;
 const MORE = 1;

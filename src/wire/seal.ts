@@ -11,7 +11,7 @@
  * A replayed datagram decrypts successfully. The failure detector is responsible for detecting replays.
  */
 import { createCipheriv, createDecipheriv, createSecretKey, type KeyObject } from 'node:crypto';
-import type { Random } from '#src/host/ports.ts';
+import type { Random } from '#src/base/ports.ts';
 import type { ClusterKeys, DerivedKey } from './keys.ts';
 
 const HEADER_BYTES = 16;

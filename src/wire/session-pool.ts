@@ -14,7 +14,7 @@ import {
   type Millis,
   type Psk,
   type Sessions,
-} from '#src/host/ports.ts';
+} from '#src/base/ports.ts';
 import { OWN_ABILITIES } from './abilities.ts';
 import { createBinding } from './binding.ts';
 import { decodeFrame, encodeFrame, type Frame, type Reply, type Request } from './frames.ts';

@@ -1,6 +1,5 @@
 /** Data types exchanged between nodes: incarnations, epochs, views, ledger records and heartbeats. */
-
-import type { Blocked } from '#src/host/ports.ts';
+import type { Blocked } from '#src/base/ports.ts';
 
 export type NodeId = number;
 

@@ -1,5 +1,5 @@
 /** Messages between a node and the witness. Data only. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Epoch, Incarnation, Member, NodeId } from './types.ts';
 
 /** `sequence` increases with every request, so (node, incarnation, sequence) identifies a request. */

@@ -1,7 +1,7 @@
 /** Carrier detection for interfaces, and for bridges through their uplinks. */
 import { expect, test } from 'vitest';
 import { checkCarrier } from '#src/agents/carrier.ts';
-import { type FileStat, HostError } from '#src/host/ports.ts';
+import { type FileStat, HostError } from '#src/base/ports.ts';
 
 /** With `down`, reading the carrier fails, as it does in the kernel. `taps` belong to guests. */
 function kernel(

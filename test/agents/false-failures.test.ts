@@ -1,11 +1,11 @@
 /** Slow checks and routine administration do not fail a resource. Runs the real agents on a scripted host. */
 import { describe, expect, it } from 'vitest';
-import type { Agent, Operation } from '#src/agents/agent.ts';
 import { createOcfAgent } from '#src/agents/ocf.ts';
 import { createExistingTypes } from '#src/agents/rgmanager-types.ts';
 import { verifyingAddresses } from '#src/agents/served-address.ts';
 import { createSystemdAgent } from '#src/agents/systemd.ts';
-import type { Commands } from '#src/host/ports.ts';
+import type { Commands } from '#src/base/ports.ts';
+import type { Agent, Operation } from '#src/config/agent.ts';
 import { scriptLibvirt } from './vm/scripted-libvirt.ts';
 
 const PERIODIC = { periodic: true };

@@ -1,7 +1,7 @@
 /** Starts and stops need extra steps only if Picket, not dlm_controld, controls the kernel's lock manager. */
 import { describe, expect, it } from 'vitest';
-import type { Agent, Operation, OperationResult } from '#src/agents/agent.ts';
 import { withLockManager } from '#src/agents/lock-manager.ts';
+import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
 
 /** `isOthers` is true if dlm_controld is in control, and undefined if that check times out. Node 1 is local. */
 async function ran(

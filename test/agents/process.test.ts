@@ -1,12 +1,11 @@
 /** The `process` type against real programs. */
-
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Operation } from '#src/agents/agent.ts';
 import { createProcessAgent } from '#src/agents/process.ts';
 import { keepLogsSmall } from '#src/agents/process-log.ts';
 import { readRecord, recordPath } from '#src/agents/process-record.ts';
-import type { ProcessId } from '#src/host/ports.ts';
+import type { ProcessId } from '#src/base/ports.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { type Fixture, makeFixture, ports } from '#test/agents/fixture.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';

@@ -1,8 +1,8 @@
 /** A brief loss of a link or of the NFS server is not a failure. Runs in virtual time. */
 import { describe, expect, it } from 'vitest';
-import type { Agent, Operation } from '#src/agents/agent.ts';
 import { withLink } from '#src/agents/mapped/address-agent.ts';
 import { createNfsExport } from '#src/agents/nfs-export.ts';
+import type { Agent, Operation } from '#src/config/agent.ts';
 import { scriptLibvirt } from './vm/scripted-libvirt.ts';
 
 const nfsexport = createNfsExport();

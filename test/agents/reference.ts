@@ -1,7 +1,7 @@
 /** Generates the tables of docs/agents.md from the agent descriptions. */
-import type { Agent, AttributeSpec } from '#src/agents/agent.ts';
 import type { MappedAttribute } from '#src/agents/mapped/mapped-type.ts';
 import { TABLES } from '#src/agents/rgmanager-types.ts';
+import type { Agent, AttributeSpec } from '#src/config/agent.ts';
 
 /** The heading and rows of the table for one type, without line endings. */
 export function referenceOf(agent: Agent): readonly string[] {

@@ -1,8 +1,8 @@
 /** The `script` type, with small LSB init scripts. */
 import { chmodSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Operation } from '#src/agents/agent.ts';
 import { agents } from '#src/agents/registry.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { type Fixture, makeFixture } from '#test/agents/fixture.ts';
 
 let fixture: Fixture;

@@ -1,10 +1,10 @@
 /** No agent leaks a secret, even if every attribute contains one and programs print all of their input. */
 import { expect, test } from 'vitest';
-import type { Operation } from '#src/agents/agent.ts';
 import { agents } from '#src/agents/registry.ts';
+import { type Clock, type Command, type CommandOutcome, HostError, type Log } from '#src/base/ports.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { redactingAgents } from '#src/config/secrets/redacting-agents.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
-import { type Clock, type Command, type CommandOutcome, HostError, type Log } from '#src/host/ports.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
 /** A clock on which every wait ends immediately. */

@@ -1,7 +1,7 @@
 /** The combined state of a resource that consists of several parts. */
 import { expect, it } from 'vitest';
-import type { Agent, MonitorResult, Operation } from '#src/agents/agent.ts';
 import { createSequence } from '#src/agents/sequence.ts';
+import type { Agent, MonitorResult, Operation } from '#src/config/agent.ts';
 
 const part = (status: MonitorResult['status']): Agent =>
   ({ monitor: async () => ({ status, reason: status }) }) as unknown as Agent;

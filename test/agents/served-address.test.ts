@@ -1,9 +1,9 @@
 /** The state of an address is verified independently of its OCF agent, with a simulated `ip` command. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Agent, MonitorResult, Operation, OperationResult } from '#src/agents/agent.ts';
 import { createOcfAgent } from '#src/agents/ocf.ts';
 import { verifyingAddresses } from '#src/agents/served-address.ts';
-import type { Commands } from '#src/host/ports.ts';
+import type { Commands } from '#src/base/ports.ts';
+import type { Agent, MonitorResult, Operation, OperationResult } from '#src/config/agent.ts';
 import { type Fixture, makeFixture, ports } from '#test/agents/fixture.ts';
 
 let fixture: Fixture;

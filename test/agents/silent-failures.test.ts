@@ -1,10 +1,10 @@
 /** Failures that leave a resource looking active. The scripted output is in the format of the real programs and kernel. */
 import { describe, expect, it } from 'vitest';
-import type { Agent, Operation } from '#src/agents/agent.ts';
 import { agents } from '#src/agents/registry.ts';
+import { type CommandOutcome, pause } from '#src/base/ports.ts';
+import type { Agent, Operation } from '#src/config/agent.ts';
 import { redactingAgents } from '#src/config/secrets/redacting-agents.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
-import { type CommandOutcome, pause } from '#src/host/ports.ts';
 import { scriptLibvirt } from './vm/scripted-libvirt.ts';
 
 type Reply = string | CommandOutcome | Promise<CommandOutcome>;

@@ -1,8 +1,8 @@
 /** With `Restart=` and the default delay of 100 ms, a unit whose program keeps exiting is almost always active. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { Operation } from '#src/agents/agent.ts';
 import { createSystemdAgent } from '#src/agents/systemd.ts';
-import type { Clock, Commands, Millis } from '#src/host/ports.ts';
+import type { Clock, Commands, Millis } from '#src/base/ports.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { type Fixture, makeFixture, ports } from '#test/agents/fixture.ts';
 
 const systemd = createSystemdAgent();

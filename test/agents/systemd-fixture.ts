@@ -1,7 +1,6 @@
 /** A lab host with a real systemd, isolated from the services of this machine. Requires root. */
-
-import type { Operation } from '#src/agents/agent.ts';
-import type { Command } from '#src/host/ports.ts';
+import type { Command } from '#src/base/ports.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { ports } from '#test/agents/fixture.ts';
 import { bootSystemd } from '#test/lab/systemd-hosts.ts';
 

@@ -1,10 +1,10 @@
 /** The `systemd` type against a real systemd. */
 import { readFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { MonitorResult, Operation } from '#src/agents/agent.ts';
 import { agents } from '#src/agents/registry.ts';
 import { judgeUnit, parseSpan, parseUnit } from '#src/agents/systemd-unit.ts';
 import { createUnitGuard } from '#src/agents/unit-guard.ts';
+import type { MonitorResult, Operation } from '#src/config/agent.ts';
 import { type Fixture, makeFixture, ports } from '#test/agents/fixture.ts';
 import { makeSystemdFixture, type SystemdFixture } from '#test/agents/systemd-fixture.ts';
 

@@ -1,7 +1,7 @@
 /** The uplink of a guests' network is found through bridges, bonds and VLANs. */
 import { expect, test } from 'vitest';
 import { probeUplink } from '#src/agents/carrier.ts';
-import { type FileStat, HostError } from '#src/host/ports.ts';
+import { type FileStat, HostError } from '#src/base/ports.ts';
 
 /** `ports` makes the interface a bridge. `lower` lists the members of a bond, or the parent of a VLAN. */
 interface Device {

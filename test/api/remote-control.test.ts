@@ -3,7 +3,7 @@ import { MessageChannel } from 'node:worker_threads';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ReadControl } from '#src/api/operations.ts';
 import { answerRemote, remoteControl } from '#src/api/remote-control.ts';
-import { quotedOutput } from '#src/config/secrets/quoted-output.ts';
+import { quotedOutput } from '#src/base/secrets/quoted-output.ts';
 import { createClock } from '#src/host/clock.ts';
 import { channelOf } from '#src/host/thread-channel.ts';
 import { memoryCluster } from './memory-cluster.ts';

@@ -2,7 +2,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { globSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { openBackup, openStore } from '#src/apps/backup/open.ts';
+import { openBackup, openStore } from '#src/admin/backup/open.ts';
 import { backUp, exportDisk, OWN, scratchDirectory, writeDisk } from './fixtures.ts';
 import { createRepository, PASSWORD } from './restic-repository.ts';
 

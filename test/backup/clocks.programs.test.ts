@@ -1,7 +1,7 @@
 /** Backups that a wrong clock has dated, in both stores. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { openBackup, openStore } from '#src/apps/backup/open.ts';
-import { readRoster } from '#src/apps/backup/recovery/roster.ts';
+import { openBackup, openStore } from '#src/admin/backup/open.ts';
+import { readRoster } from '#src/admin/backup/recovery/roster.ts';
 import { backUp, exportDisk, OWN, scratchDirectory, writeDisk } from './fixtures.ts';
 import { createRepository, PASSWORD } from './restic-repository.ts';
 

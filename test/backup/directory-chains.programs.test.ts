@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { expect, test } from 'vitest';
-import { DEFINITION_FILE } from '#src/apps/backup/manifest.ts';
-import { openBackup, openStore } from '#src/apps/backup/open.ts';
-import type { Basis } from '#src/apps/backup/store.ts';
-import { MIB } from '#src/apps/storage/values.ts';
+import { DEFINITION_FILE } from '#src/admin/backup/manifest.ts';
+import { openBackup, openStore } from '#src/admin/backup/open.ts';
+import type { Basis } from '#src/admin/backup/store.ts';
+import { MIB } from '#src/admin/storage/values.ts';
 import { must } from '#test/lab/run.ts';
 import { installReleased } from '#test/released/install.ts';
 import {

@@ -3,9 +3,9 @@ import { createHash } from 'node:crypto';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import type { Manifest } from '#src/apps/backup/manifest.ts';
-import { openBackup, openStore } from '#src/apps/backup/open.ts';
-import { MIB } from '#src/apps/storage/values.ts';
+import type { Manifest } from '#src/admin/backup/manifest.ts';
+import { openBackup, openStore } from '#src/admin/backup/open.ts';
+import { MIB } from '#src/admin/storage/values.ts';
 import { must } from '#test/lab/run.ts';
 import { backUp, DEFINITION, exportDisk, scratchDirectory, writeDisk } from './fixtures.ts';
 

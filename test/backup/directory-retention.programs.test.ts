@@ -1,10 +1,10 @@
 /** `--keep` with a real directory. restic-store.long.programs.test.ts covers restic. */
 import { existsSync, readdirSync, renameSync, truncateSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import type { Description } from '#src/apps/backup/manifest.ts';
-import { openStore } from '#src/apps/backup/open.ts';
-import { requireNothingExpired } from '#src/apps/backup/retention/default-policy.ts';
-import { parsePolicy } from '#src/apps/backup/retention/policy.ts';
+import type { Description } from '#src/admin/backup/manifest.ts';
+import { openStore } from '#src/admin/backup/open.ts';
+import { requireNothingExpired } from '#src/admin/backup/retention/default-policy.ts';
+import { parsePolicy } from '#src/admin/backup/retention/policy.ts';
 import { hasUnsafeRetention } from '#src/config/backup-recipes.ts';
 import { backUp, DESCRIPTION, expire, OTHER_UUID, OWN, scratchDirectory } from './fixtures.ts';
 

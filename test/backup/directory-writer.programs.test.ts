@@ -3,10 +3,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { openDirectoryStore } from '#src/apps/backup/directory/writer.ts';
-import { openBackup, openStore } from '#src/apps/backup/open.ts';
-import type { NbdDisk } from '#src/apps/backup/store.ts';
-import { MIB } from '#src/apps/storage/values.ts';
+import { openDirectoryStore } from '#src/admin/backup/directory/writer.ts';
+import { openBackup, openStore } from '#src/admin/backup/open.ts';
+import type { NbdDisk } from '#src/admin/backup/store.ts';
+import { MIB } from '#src/admin/storage/values.ts';
 import { must } from '#test/lab/run.ts';
 import { backUp, DESCRIPTION, exportDisk, scratchDirectory, writeDisk } from './fixtures.ts';
 
@@ -86,7 +86,7 @@ test('a killed command leaves no process and no false backup, and the next backu
   const { to, disk, store, names } = await setUp();
   const earlier = await backUp(store, [disk]);
   disk.signal('SIGSTOP');
-  const script = `import { openStore } from '#src/apps/backup/open.ts';
+  const script = `import { openStore } from '#src/admin/backup/open.ts';
     await (await openStore(process.argv[1]).begin('web0', 'pair')).addDisk(JSON.parse(process.argv[2]));`;
   const command = spawn(process.execPath, ['--input-type=module', '-e', script, to, JSON.stringify(disk)]);
   onTestFinished(() => void command.kill('SIGKILL'));

@@ -6,12 +6,12 @@ import { existsSync, mkdtempSync, rmSync, statSync, truncateSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { basename } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
+import { DEFINITION_FILE, type Description } from '#src/admin/backup/manifest.ts';
+import { applyRetention } from '#src/admin/backup/retention/apply.ts';
+import { parsePolicy } from '#src/admin/backup/retention/policy.ts';
+import type { BackupStore, BackupSummary, NbdDisk } from '#src/admin/backup/store.ts';
+import { createVerifier } from '#src/admin/backup/verification/verifier.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { DEFINITION_FILE, type Description } from '#src/apps/backup/manifest.ts';
-import { applyRetention } from '#src/apps/backup/retention/apply.ts';
-import { parsePolicy } from '#src/apps/backup/retention/policy.ts';
-import type { BackupStore, BackupSummary, NbdDisk } from '#src/apps/backup/store.ts';
-import { createVerifier } from '#src/apps/backup/verification/verifier.ts';
 
 export const DESCRIPTION: Description = {
   cluster: 'pair',

@@ -1,7 +1,7 @@
 /** The parts of a definition that must differ between a clone and its original. */
 import { expect, test } from 'vitest';
-import { cloned, withNewGeneration, withoutSharedDevices } from '#src/apps/backup/restore/identity.ts';
-import { find, parseTree, renderTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
+import { cloned, withNewGeneration, withoutSharedDevices } from '#src/admin/backup/restore/identity.ts';
+import { find, parseTree, renderTree, textAt, type XmlNode } from '#src/base/xml/tree.ts';
 
 const domain = (content: string): XmlNode =>
   parseTree(`<domain><name>db</name><uuid>old</uuid>${content}</domain>`) ?? expect.unreachable();

@@ -2,8 +2,8 @@
 import { mkdtemp, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { drbdCopy, type IdleCopy, inactiveVolume } from '#src/apps/backup/source/idle-copy.ts';
-import { createSourcePorts } from '#src/apps/backup/source/ports.ts';
+import { drbdCopy, type IdleCopy, inactiveVolume } from '#src/admin/backup/source/idle-copy.ts';
+import { createSourcePorts } from '#src/admin/backup/source/ports.ts';
 import { must } from '#test/lab/run.ts';
 
 const MIB = 1 << 20;

@@ -1,11 +1,11 @@
 /** The decisions for a full backup that the tests with real QEMU do not reach. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { planIncrement } from '#src/apps/backup/capture/increment.ts';
-import { isFullDue } from '#src/apps/backup/directory/parent.ts';
-import { parseManifest } from '#src/apps/backup/manifest.ts';
-import type { Export } from '#src/apps/backup/source/protocol.ts';
-import { exportRunning } from '#src/apps/backup/source/running.ts';
+import { planIncrement } from '#src/admin/backup/capture/increment.ts';
+import { isFullDue } from '#src/admin/backup/directory/parent.ts';
+import { parseManifest } from '#src/admin/backup/manifest.ts';
+import type { Export } from '#src/admin/backup/source/protocol.ts';
+import { exportRunning } from '#src/admin/backup/source/running.ts';
 import { disk, failed, Host, ok, REQUEST } from './source/host.ts';
 
 const manifest = parseManifest(readFileSync(`${import.meta.dirname}/format-1/manifest.json`, 'utf8'), '');

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { closingFiles, type Manifest, parseManifest, stateFile } from '#src/apps/backup/manifest.ts';
-import { HostError } from '#src/host/ports.ts';
+import { closingFiles, type Manifest, parseManifest, stateFile } from '#src/admin/backup/manifest.ts';
+import { HostError } from '#src/base/ports.ts';
 import { damaged, forAll } from '#test/parsers/damaged.ts';
 
 const TEXT = readFileSync(`${import.meta.dirname}/format-1/manifest.json`, 'utf8');

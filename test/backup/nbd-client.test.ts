@@ -2,7 +2,7 @@
 import { Duplex } from 'node:stream';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { openNbd } from '#src/apps/backup/directory/nbd-client.ts';
+import { openNbd } from '#src/admin/backup/directory/nbd-client.ts';
 
 const option = (code: string, rest: string): string => `0003e889045565a9 000000${code} ${rest}`;
 const DONE = '00000001 00000000';

@@ -1,12 +1,12 @@
 /** The node from which a backup reads a guest, the events that invalidate it, and the settings that it records. */
 import { expect, it } from 'vitest';
+import { type CaptureDeps, previewBackup } from '#src/admin/backup/capture/capture.ts';
+import { objection, type Placement, placeBackup } from '#src/admin/backup/capture/placement.ts';
+import { settingsOf } from '#src/admin/backup/capture/settings.ts';
+import { fail } from '#src/admin/storage/node.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { Explanation, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
-import { type CaptureDeps, previewBackup } from '#src/apps/backup/capture/capture.ts';
-import { objection, type Placement, placeBackup } from '#src/apps/backup/capture/placement.ts';
-import { settingsOf } from '#src/apps/backup/capture/settings.ts';
 import { good } from '#src/apps/cli/setup/change.ts';
-import { fail } from '#src/apps/storage/node.ts';
 import { guestsOf } from '#src/config/guests.ts';
 
 const node = (id: number): string =>

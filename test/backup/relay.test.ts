@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { relay } from '#src/apps/backup/source/relay.ts';
+import { relay } from '#src/admin/backup/source/relay.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { scratchDirectory } from './fixtures.ts';
 

@@ -1,8 +1,8 @@
 /** The reporter passes on what a command does, and never fails the command. */
 import { afterEach, expect, test, vi } from 'vitest';
+import { createBackupReporter } from '#src/admin/backup/reporter.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { BackupReport } from '#src/api/types/backups.ts';
-import { createBackupReporter } from '#src/apps/backup/reporter.ts';
 
 afterEach(() => void vi.useRealTimers());
 

@@ -1,7 +1,7 @@
 /** A backup in its own process, which prints a line and stalls in the middle of its disk. Arguments: TARGET DISK-AS-JSON */
 import { writeSync } from 'node:fs';
-import { openStore } from '#src/apps/backup/open.ts';
-import type { NbdDisk } from '#src/apps/backup/store.ts';
+import { openStore } from '#src/admin/backup/open.ts';
+import type { NbdDisk } from '#src/admin/backup/store.ts';
 
 const [target = '', json = ''] = process.argv.slice(2);
 const disk: NbdDisk = JSON.parse(json);

@@ -2,10 +2,10 @@
 import { writeFileSync } from 'node:fs';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
-import { repositoryOf } from '#src/apps/backup/restic/location.ts';
-import { failRestic } from '#src/apps/backup/restic/process.ts';
-import { openResticBackup } from '#src/apps/backup/restic/reader.ts';
-import { type SavedBackup, selectBackup } from '#src/apps/backup/restic/snapshots.ts';
+import { repositoryOf } from '#src/admin/backup/restic/location.ts';
+import { failRestic } from '#src/admin/backup/restic/process.ts';
+import { openResticBackup } from '#src/admin/backup/restic/reader.ts';
+import { type SavedBackup, selectBackup } from '#src/admin/backup/restic/snapshots.ts';
 import { scratchDirectory } from './fixtures.ts';
 
 const PASSWORD = { RESTIC_PASSWORD: 'repository-password' };

@@ -14,10 +14,10 @@ import {
 import { type AddressInfo, createServer } from 'node:net';
 import { Readable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { DEFINITION_FILE } from '#src/apps/backup/manifest.ts';
-import { openBackup, openStore } from '#src/apps/backup/open.ts';
-import { readTar, tarHeader } from '#src/apps/backup/restic/tar.ts';
-import type { Backup, NbdDisk } from '#src/apps/backup/store.ts';
+import { DEFINITION_FILE } from '#src/admin/backup/manifest.ts';
+import { openBackup, openStore } from '#src/admin/backup/open.ts';
+import { readTar, tarHeader } from '#src/admin/backup/restic/tar.ts';
+import type { Backup, NbdDisk } from '#src/admin/backup/store.ts';
 import { readProcess } from '#src/host/process-table.ts';
 import { ifThorough } from '#test/runner/full-length.ts';
 import {

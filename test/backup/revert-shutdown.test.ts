@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { boundedShutdown } from '#src/apps/backup/snapshot/shutdown.ts';
+import { boundedShutdown } from '#src/admin/backup/snapshot/shutdown.ts';
 import { good } from '#src/apps/cli/setup/change.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 

@@ -1,10 +1,10 @@
 /** The copy of cluster.xml in a backup. */
 import { globSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { savedConfig } from '#src/apps/backup/capture/saved-config.ts';
+import { savedConfig } from '#src/admin/backup/capture/saved-config.ts';
 import { good } from '#src/apps/cli/setup/change.ts';
+import { readTree } from '#src/base/xml/tree.ts';
 import { heldComment, heldGuests } from '#src/config/edit/held-guests.ts';
-import { readTree } from '#src/config/xml/tree.ts';
 
 test.each([
   '<fencedevice name="a" passwd="S3CRET"/>',

@@ -1,7 +1,7 @@
 /** The periods of a schedule, as the real systemd-analyze evaluates them, and the command that follows a run. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { runAfterCommand } from '#src/apps/backup/after-command.ts';
-import { currentPeriod, timerDelay, withTimeZone } from '#src/apps/backup/schedule.ts';
+import { runAfterCommand } from '#src/admin/backup/after-command.ts';
+import { currentPeriod, timerDelay, withTimeZone } from '#src/admin/backup/schedule.ts';
 
 test.each([
   ['02:00 UTC', '2026-01-31T01:59:59.999', '2026-01-30T02:00', '2026-01-31T02:00'],

@@ -1,9 +1,9 @@
 /** Selects the latest backup in a target that several clusters share. */
 import { writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { openBackup, openStore } from '#src/apps/backup/open.ts';
-import { repositoryOf } from '#src/apps/backup/restic/location.ts';
-import { selectBackup } from '#src/apps/backup/restic/snapshots.ts';
+import { openBackup, openStore } from '#src/admin/backup/open.ts';
+import { repositoryOf } from '#src/admin/backup/restic/location.ts';
+import { selectBackup } from '#src/admin/backup/restic/snapshots.ts';
 import { backUp, OWN, scratchDirectory } from './fixtures.ts';
 
 const LOCAL = { cluster: 'pair', ...OWN };

@@ -2,15 +2,15 @@
 import { spawnSync } from 'node:child_process';
 import { globSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { targetOf } from '#src/admin/backup/catalog.ts';
+import { openBackup, openStore } from '#src/admin/backup/open.ts';
+import { reportDamage, reportingDamage } from '#src/admin/backup/verification/damage.ts';
+import { saveVerified } from '#src/admin/backup/verification/replacement.ts';
+import { verifyInTurn } from '#src/admin/backup/verification/rotation.ts';
+import { createVerifier } from '#src/admin/backup/verification/verifier.ts';
+import { MIB } from '#src/admin/storage/values.ts';
 import type { BackupReport } from '#src/api/types/backups.ts';
-import { targetOf } from '#src/apps/backup/catalog.ts';
-import { openBackup, openStore } from '#src/apps/backup/open.ts';
-import { reportDamage, reportingDamage } from '#src/apps/backup/verification/damage.ts';
-import { saveVerified } from '#src/apps/backup/verification/replacement.ts';
-import { verifyInTurn } from '#src/apps/backup/verification/rotation.ts';
-import { createVerifier } from '#src/apps/backup/verification/verifier.ts';
 import { listBackups } from '#src/apps/cli/backup/catalog-commands.ts';
-import { MIB } from '#src/apps/storage/values.ts';
 import { backUp, DESCRIPTION, expire, exportDisk, OWN, scratchDirectory, writeDisk } from './fixtures.ts';
 import { createRepository, PASSWORD } from './restic-repository.ts';
 

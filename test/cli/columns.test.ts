@@ -1,7 +1,7 @@
 /** Column alignment, line wrapping, durations and option parsing. */
 import { expect, test } from 'vitest';
 import { getopt } from '#src/apps/cli/rgmanager/getopt.ts';
-import { duration } from '#src/config/elapsed-time.ts';
+import { duration } from '#src/base/elapsed-time.ts';
 import { columns, wrap } from '#src/views/columns.ts';
 
 test('columns fit their content, and the last one wraps with a hanging indent', () => {

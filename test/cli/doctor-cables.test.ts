@@ -1,15 +1,15 @@
 /** `picket doctor` reports a pulled cable of the reference pair once, and does not blame a firewall or a BMC for it. */
 import { expect, onTestFinished, test } from 'vitest';
 import type { PortReport, PortTest } from '#src/api/types/doctor.ts';
-import type { DrbdResource } from '#src/host/ports.ts';
-import { AS_IN_THE_GUIDE, CABLE, NODES } from '#src/sim/pair/config.ts';
-import { createPair, type Pair } from '#src/sim/pair/pair.ts';
+import type { DrbdResource } from '#src/base/ports.ts';
 import { withCablesFirst } from '#src/views/doctor/cables.ts';
 import { clusterFindings } from '#src/views/doctor/cluster.ts';
 import type { Finding } from '#src/views/doctor/finding.ts';
 import { portFindings } from '#src/views/doctor/ports.ts';
 import { drbdFindings } from '#src/views/doctor/storage.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
+import { AS_IN_THE_GUIDE, CABLE, NODES } from '#test/simulator/pair/config.ts';
+import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
 
 const DRBD = {
   from: 'node1',

@@ -1,14 +1,13 @@
 /** `picket doctor` lists problems first, each with a command, and then one line for each healthy area. */
-
 import { describe, expect, test } from 'vitest';
 import type { DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
+import type { HostFacts } from '#src/api/types/host-facts.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { areasWithoutErrors } from '#src/apps/cli/doctor/command.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { condition, textFields } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { correctFile } from '#src/conditions/remedies.ts';
-import type { HostFacts } from '#src/preflight/host-facts.ts';
 import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.ts';
 import { type Finding, lineOf, sorted } from '#src/views/doctor/finding.ts';
 import { nodeFindings } from '#src/views/doctor/nodes.ts';

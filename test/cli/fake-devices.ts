@@ -1,14 +1,14 @@
 /** Fake BMCs and PDUs for the tests of `picket init`. The built-in agents have their real metadata. */
+import type { AgentSettings } from '#src/admin/setup/node-fencing.ts';
+import type { Tried } from '#src/admin/setup/probe.ts';
 import type { Asker } from '#src/apps/cli/setup/ask.ts';
 import type { FencingDeps } from '#src/apps/cli/setup/fencing-deps.ts';
-import type { AgentSettings } from '#src/apps/setup/node-fencing.ts';
-import type { Tried } from '#src/apps/setup/probe.ts';
+import { NO_LOG } from '#src/base/ports.ts';
 import { describeAgent } from '#src/fencing/agents/catalog.ts';
 import { parseMetadata } from '#src/fencing/agents/metadata.ts';
 import { isBuiltIn } from '#src/fencing/drivers/select.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
-import { NO_LOG } from '#src/host/ports.ts';
 
 export interface Devices {
   readonly passwords?: readonly string[];

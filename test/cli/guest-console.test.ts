@@ -9,9 +9,9 @@ import {
   findGuest,
   requireSerialConsole,
 } from '#src/apps/cli/guest/console.ts';
+import { readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { readTree, type XmlNode } from '#src/config/xml/tree.ts';
 
 const QEMU = 'qemu:///system';
 const addresses = [

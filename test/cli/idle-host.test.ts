@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
+import { PATH_LINE } from '#src/admin/setup/inventory.ts';
 import { whyNoReset } from '#src/apps/cli/setup/watchdog-drills.ts';
-import { PATH_LINE } from '#src/apps/setup/inventory.ts';
 
 const SECONDARY = "echo 'r0 role:Secondary'; echo '  peer role:Primary'";
 

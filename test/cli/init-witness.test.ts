@@ -1,14 +1,14 @@
 /** Which hosts `picket init` accepts as the witness, and when it adds self-fencing. The hosts are fake shells. */
 import { expect, test, vi } from 'vitest';
+import { hasSelfMethod } from '#src/admin/setup/edit-quorum.ts';
+import { keysIn } from '#src/admin/setup/witness-host.ts';
 import type { Asker } from '#src/apps/cli/setup/ask.ts';
 import { good } from '#src/apps/cli/setup/change.ts';
 import { obstacleOf } from '#src/apps/cli/setup/gather-witness.ts';
 import { initCommand } from '#src/apps/cli/setup/init-command.ts';
 import type { InitOptions } from '#src/apps/cli/setup/options.ts';
-import { hasSelfMethod } from '#src/apps/setup/edit-quorum.ts';
-import { keysIn } from '#src/apps/setup/witness-host.ts';
+import { HostError, type Shell } from '#src/base/ports.ts';
 import { generateKey } from '#src/config/key-file.ts';
-import { HostError, type Shell } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { fitsKeys } from '#src/wire/witness-key-file.ts';
 import { dialog } from './dialog.ts';

@@ -4,12 +4,12 @@ import promises from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
+import { CLUSTER_FILE } from '#src/admin/setup/cluster-files.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { ConfigApplyCommand } from '#src/api/types/rolling.ts';
 import { nodeRemoveCommand } from '#src/apps/cli/setup/node-command.ts';
-import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
-import { HostError, type Shell } from '#src/host/ports.ts';
+import { HostError, type Shell } from '#src/base/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { fakeDevices } from './fake-devices.ts';
 

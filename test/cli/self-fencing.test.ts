@@ -1,8 +1,8 @@
 /** What `picket witness add` reports about the watchdogs after its change. */
 import { expect, test } from 'vitest';
 import { unarmedWatchdogs } from '#src/apps/cli/setup/self-fencing.ts';
-import { pairXml, RECOMMENDED } from '#src/sim/pair/config.ts';
-import { readSimulationConfig } from '#src/sim/scenario/config.ts';
+import { pairXml, RECOMMENDED } from '#test/simulator/pair/config.ts';
+import { readSimulationConfig } from '#test/simulator/scenario/config.ts';
 
 test('a failed drill is reported as the cause of a watchdog that is not used', async () => {
   const { config } = readSimulationConfig(pairXml(RECOMMENDED), 'cluster.xml');

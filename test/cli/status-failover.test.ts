@@ -1,7 +1,7 @@
 /** The line of `picket status` about the last failover. */
 import { expect, test } from 'vitest';
 import type { FailoverStatus } from '#src/api/types/fencing-status.ts';
-import { failoverLine, isAway } from '#src/conditions/derived/failover.ts';
+import { failoverLine, isAway } from '#src/views/derived/failover.ts';
 import { healthy, NOW } from '#test/api/sample-status.ts';
 import { serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';

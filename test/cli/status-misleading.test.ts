@@ -1,8 +1,8 @@
 /** The details in `picket status` must not distract from the cause of a problem. */
 import { expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { offlineReason } from '#src/conditions/derived/redundancy.ts';
 import { rejoinAdvice } from '#src/conditions/remedies.ts';
+import { offlineReason } from '#src/views/derived/redundancy.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { TONES } from '#src/views/web/tones.ts';
 import { healthy, NOW, node, service, wounded } from '#test/api/sample-status.ts';

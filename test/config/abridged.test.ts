@@ -1,6 +1,6 @@
 /** A long error keeps its cause, and its abridgment reveals no secret. */
 import { expect, test } from 'vitest';
-import { abridgedOutput } from '#src/config/secrets/abridged-output.ts';
+import { abridgedOutput } from '#src/base/secrets/abridged-output.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 
 test.each(['login QQQ QQQQ QQQQQ', '--password QQQZQQQ'])(

@@ -1,10 +1,10 @@
 /** The configuration that <alert> produces, the messages for mistakes in it, and its secrets. */
 import { expect, test } from 'vitest';
-import { addAlert, removeAlert } from '#src/apps/setup/edit-alerts.ts';
+import { addAlert, removeAlert } from '#src/admin/setup/edit-alerts.ts';
+import { isSecretName, partsOfValue, replaceParts } from '#src/base/secrets/secret-parts.ts';
 import { targetName, targetsOf } from '#src/config/alerts.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { createRedactor, secretsOf } from '#src/config/secrets/redactor.ts';
-import { isSecretName, partsOfValue, replaceParts } from '#src/config/secrets/secret-parts.ts';
 import { broken, load, SAMPLE } from './sample.ts';
 
 const CMAN = '<cman two_node="1" expected_votes="1"/>';

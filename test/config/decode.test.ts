@@ -1,7 +1,7 @@
 /** A file saved on Windows or in a legacy encoding is equivalent to the plain UTF-8 file. */
 import { expect, it, test } from 'vitest';
+import { decodeText } from '#src/base/xml/decode.ts';
 import { formatProblems } from '#src/config/reading/report.ts';
-import { decodeText } from '#src/config/xml/decode.ts';
 import { load, SAMPLE } from './sample.ts';
 
 const big = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16();

@@ -3,7 +3,7 @@ import { agents } from '#src/agents/registry.ts';
 import { withoutImplied } from '#src/config/implied.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { withSettings } from '#src/sim/scenario/plain-settings.ts';
+import { withSettings } from '#test/simulator/scenario/plain-settings.ts';
 
 type Settings = Parameters<typeof withSettings>[1];
 

@@ -1,6 +1,6 @@
 /** Durations in the notations of Heartbeat and rgmanager. */
 import { describe, expect, it } from 'vitest';
-import { formatDuration, parseDuration } from '#src/config/duration.ts';
+import { formatDuration, parseDuration } from '#src/base/duration.ts';
 
 describe('Picket durations', () => {
   it.each([

@@ -1,5 +1,5 @@
 /** Files generated from the grammar. Each attribute of each element appears once, with a valid value. */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import { CLUSTER } from '#src/config/grammar/cluster.ts';
 import { guestRule, resourceNames, resourceRule } from '#src/config/grammar/resource-rules.ts';
 import type { ElementRule, ValueRule } from '#src/config/grammar/rules.ts';

@@ -4,9 +4,9 @@
  */
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
+import { MASK } from '#src/base/secrets/secret-parts.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { unmask } from '#src/config/secrets/masked.ts';
-import { MASK } from '#src/config/secrets/secret-parts.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 
 const MANY = 6_000;

@@ -2,10 +2,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
+import { readTree } from '#src/base/xml/tree.ts';
 import { heldComment, heldGuests } from '#src/config/edit/held-guests.ts';
 import { unmask } from '#src/config/secrets/masked.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
-import { readTree } from '#src/config/xml/tree.ts';
 
 const secret = secretAttributes(agents);
 

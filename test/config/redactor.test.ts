@@ -1,7 +1,7 @@
 /** Which parts of program output are redacted, and which are kept although they equal a password. */
 import { expect, test } from 'vitest';
+import { isSecretName } from '#src/base/secrets/secret-parts.ts';
 import { createRedactor, secretsOf } from '#src/config/secrets/redactor.ts';
-import { isSecretName } from '#src/config/secrets/secret-parts.ts';
 
 const TEXT = `<cluster><service name="database"><ocf agent="mysql" user="app" passwd="hunt&amp;er2"/>
   <process command="copy --token=t0k3n" env="A=open PGPASSWORD=pg-pass"/><ocf passwd="pin7"/><ocf passwd='q"uote'/>

@@ -1,6 +1,6 @@
 /** Control characters in agent output and names never affect the reader's terminal. */
 import { expect, test } from 'vitest';
-import { escapeControls, oneLine } from '#src/config/safe-text.ts';
+import { escapeControls, oneLine } from '#src/base/safe-text.ts';
 
 test.each([
   ['a cleared screen', 'a\u001b[2Jb', 'a\\u001b[2Jb'],

@@ -1,7 +1,6 @@
 /** A small valid file that tests break in one place at a time. */
-
-import type { Agent, AttributeSpec } from '#src/agents/agent.ts';
 import { createRegistry } from '#src/agents/registry.ts';
+import type { Agent, AttributeSpec } from '#src/config/agent.ts';
 import { type LoadResult, loadConfig } from '#src/config/load.ts';
 import { formatProblems } from '#src/config/reading/report.ts';
 

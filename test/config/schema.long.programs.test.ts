@@ -4,8 +4,8 @@ import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { AgentRegistry } from '#src/agents/agent.ts';
 import { agents as realAgents } from '#src/agents/registry.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import { relaxNg } from '#src/config/grammar/relax-ng.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { formatProblem } from '#src/config/reading/report.ts';

@@ -1,6 +1,6 @@
 /** A suggestion must be the closest match, because following a wrong one does harm. */
 import { expect, test } from 'vitest';
-import { didYouMean, nearest, suggestion } from '#src/config/suggest.ts';
+import { didYouMean, nearest, suggestion } from '#src/base/suggest.ts';
 
 test.each<readonly [word: string, candidates: readonly string[], hint: string | undefined]>([
   ['Pier2', ['pier1', 'pier2'], 'did you mean "pier2"?'],

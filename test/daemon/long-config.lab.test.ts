@@ -1,7 +1,7 @@
 /** In a half-upgraded cluster, the released version must accept the largest cluster.xml that can be pushed. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { LONGEST_CONFIG } from '#src/config/size.ts';
+import { LONGEST_CONFIG } from '#src/base/size.ts';
 import { installReleased } from '#test/released/install.ts';
 import { createCluster } from './harness.ts';
 import { TOLERANT } from './settings.ts';

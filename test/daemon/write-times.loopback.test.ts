@@ -1,7 +1,7 @@
 /** Tracks the slowest write of the last hour, including a write that is still in progress. */
 import { expect, test } from 'vitest';
 import { timedFiles } from '#src/apps/daemon/write-times.ts';
-import type { Files } from '#src/host/ports.ts';
+import type { Files } from '#src/base/ports.ts';
 
 test('remembers the slowest write for an hour, and includes an unfinished write', async () => {
   let now = 0;

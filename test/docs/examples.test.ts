@@ -2,9 +2,9 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
+import { descendants, parseTree } from '#src/base/xml/tree.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
-import { descendants, parseTree } from '#src/config/xml/tree.ts';
 
 function typesOf({ type, children }: ResourceConfig): readonly string[] {
   return [type, ...children.flatMap(typesOf)];

@@ -1,8 +1,8 @@
 /** In a two-node cluster, a node that can reach nothing does not fence. Uses real agents; ping.programs.test.ts covers the real ping. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import type { CommandOutcome, Commands } from '#src/base/ports.ts';
 import { findIsolation, pingOnce } from '#src/fencing/isolation.ts';
 import { createCommands } from '#src/host/commands.ts';
-import type { CommandOutcome, Commands } from '#src/host/ports.ts';
 import { type AgentDirectory, agentDirectory } from './support/agents.ts';
 import { device, method, realPorts, request, watchFence } from './support/world.ts';
 

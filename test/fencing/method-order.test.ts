@@ -1,10 +1,10 @@
 /** The fence of a lost node does not begin with a device that is known to be silent. */
 import { expect, test } from 'vitest';
+import type { Clock } from '#src/base/ports.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import { outagesOf } from '#src/fencing/agents/outages.ts';
 import type { AgentAnswer } from '#src/fencing/drivers/driver.ts';
 import { responsiveFirst } from '#src/fencing/method-order.ts';
-import type { Clock } from '#src/host/ports.ts';
 
 const ANSWERS = {
   on: { kind: 'power', on: true, ms: 1 },

@@ -1,8 +1,8 @@
 /** The results of the real ping. Each call runs in a new network namespace that has only a loopback interface. */
 import { expect, test } from 'vitest';
+import type { Commands } from '#src/base/ports.ts';
 import { pingOnce } from '#src/fencing/isolation.ts';
 import { createCommands } from '#src/host/commands.ts';
-import type { Commands } from '#src/host/ports.ts';
 
 test.runIf(process.getuid?.() === 0).each([
   ['a reply', 'ip link set lo up', 'answers'],

@@ -1,7 +1,7 @@
 /** The clock that times every decision in the daemon. */
 import { describe, expect, it, vi } from 'vitest';
+import { afterPeriod } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
-import { afterPeriod } from '#src/host/ports.ts';
 
 describe('the real clock', () => {
   const clock = createClock();

@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { createSpawner } from '#src/apps/daemon/spawner.ts';
+import { type CommandOutcome, HostError, OUTPUT_LIMIT, type ProcessId } from '#src/base/ports.ts';
 import { createCommands } from '#src/host/commands.ts';
-import { type CommandOutcome, HostError, OUTPUT_LIMIT, type ProcessId } from '#src/host/ports.ts';
 import { blockUntil, until } from '#test/host/until.ts';
 
 const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' };

@@ -1,7 +1,7 @@
 /** UDP for heartbeats, with real IPv4 and IPv6 sockets on loopback. */
 import { describe, expect, it } from 'vitest';
+import { type Address, type DatagramSocket, HostError } from '#src/base/ports.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
-import { type Address, type DatagramSocket, HostError } from '#src/host/ports.ts';
 import { until } from '#test/host/until.ts';
 
 const datagrams = createDatagrams();

@@ -5,8 +5,8 @@ import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { HostError } from '#src/base/ports.ts';
 import { createFiles } from '#src/host/files.ts';
-import { HostError } from '#src/host/ports.ts';
 
 const files = createFiles();
 const bytes = (text: string): Uint8Array => Buffer.from(text);

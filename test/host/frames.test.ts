@@ -1,8 +1,8 @@
 /** Frames survive every way in which TCP may cut a stream. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { FRAME_LIMIT } from '#src/base/ports.ts';
 import { createFrameReader, encodeFrame } from '#src/host/connection.ts';
-import { FRAME_LIMIT } from '#src/host/ports.ts';
 
 describe('frames', () => {
   it('come out as they went in, however the stream was cut', () => {

@@ -1,20 +1,19 @@
 /** The real keeper process, with a peer on loopback, and plain files in place of the feeder and the reset timer. */
-
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
+import type { Commands, Log, ProcessId } from '#src/base/ports.ts';
 import { keeperKeys } from '#src/cluster/quorum/keeper-settings.ts';
 import type { KeeperSettings } from '#src/cluster/quorum/lease-keeper.ts';
 import { createWatchdogNotes } from '#src/cluster/quorum/watchdog-note.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
-import { createKeeper, openKeptLease } from '#src/host/keeper-process.ts';
-import type { Commands, Log, ProcessId } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
-import { openSharedFile, readTime, writeTime } from '#src/host/resident-process.ts';
+import { createKeeper, openKeptLease } from '#src/host/watchdog/keeper-process.ts';
+import { openSharedFile, readTime, writeTime } from '#src/host/watchdog/resident-process.ts';
 import { createLeaseGrants } from '#src/membership/lease-grants.ts';
 import { deriveKeys } from '#src/wire/keys.ts';
 

@@ -1,7 +1,7 @@
 /** The speed of the link to a peer, through bonds, bridges and VLANs. */
 import { expect, it } from 'vitest';
+import { type LinkSpeedPorts, linkSpeedTo } from '#src/base/link-speed.ts';
 import { createCommands } from '#src/host/commands.ts';
-import { type LinkSpeedPorts, linkSpeedTo } from '#src/host/link-speed.ts';
 
 /** The speed of each interface, and its other entries in sysfs. */
 const INTERFACES: Readonly<Record<string, readonly [number, ...string[]]>> = {

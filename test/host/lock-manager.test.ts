@@ -1,8 +1,8 @@
 /** The kernel lock manager's events, as `udevadm monitor --property` prints them, and its input formats. */
 import { appendFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import type { Commands, LockspaceEvent } from '#src/base/ports.ts';
 import { addressOf, createEventReader, createLockManager } from '#src/host/lock-manager.ts';
-import type { Commands, LockspaceEvent } from '#src/host/ports.ts';
 import { tempDirectory } from '#test/api/serve.ts';
 
 describe('a kernel event', () => {

@@ -4,9 +4,9 @@ import { closeSync, constants, mkdtempSync, openSync, readFileSync, readSync, rm
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, test } from 'vitest';
+import { HostError, type Log } from '#src/base/ports.ts';
 import { createLog, logForm } from '#src/host/log.ts';
 import { flushLogs } from '#src/host/log-sink.ts';
-import { HostError, type Log } from '#src/host/ports.ts';
 
 let directory = '';
 let fd = 0;

@@ -1,5 +1,5 @@
 /** A clock that advances only when a test advances it. */
-import type { Clock, Millis } from '#src/host/ports.ts';
+import type { Clock, Millis } from '#src/base/ports.ts';
 
 export interface ManualClock extends Clock {
   /** Runs all timers that become due, in order, including those that they set. */

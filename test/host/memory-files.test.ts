@@ -2,9 +2,9 @@
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import type { Files } from '#src/base/ports.ts';
 import { createFiles } from '#src/host/files.ts';
 import { memoryFiles } from '#src/host/memory-files.ts';
-import type { Files } from '#src/host/ports.ts';
 
 let directory = '';
 let files: Files;

@@ -4,9 +4,9 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import type { Commands, Log, Notify } from '#src/base/ports.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createNotify } from '#src/host/notify.ts';
-import type { Commands, Log, Notify } from '#src/host/ports.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { until } from '#test/host/until.ts';
 

@@ -14,8 +14,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, it } from 'vitest';
+import { OUTPUT_LIMIT } from '#src/base/ports.ts';
 import { createOutputKeeper, type OutputFile } from '#src/host/output-keeper.ts';
-import { OUTPUT_LIMIT } from '#src/host/ports.ts';
 import { until } from '#test/host/until.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'picket-outputs-'));

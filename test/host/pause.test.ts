@@ -1,6 +1,6 @@
 /** The cancelable wait that all operations use. */
 import { expect, test } from 'vitest';
-import { type Clock, pause, waitAtMost } from '#src/host/ports.ts';
+import { type Clock, pause, waitAtMost } from '#src/base/ports.ts';
 import { manualClock } from './manual-clock.ts';
 
 /** A clock that counts the timers that are armed. */

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { createKeyedQueue, createQueue, createSharedRuns } from '#src/host/queue.ts';
+import { createKeyedQueue, createQueue, createSharedRuns } from '#src/base/queue.ts';
 
 describe('a queue', () => {
   it('starts a job only after the previous one has finished, even if that one fails', async () => {

@@ -1,6 +1,6 @@
 /** chrt fails if one of the daemon's threads exits while chrt is working through them. */
 import { afterEach, expect, test, vi } from 'vitest';
-import type { Commands } from '#src/host/ports.ts';
+import type { Commands } from '#src/base/ports.ts';
 import { requestRealTime } from '#src/host/real-time.ts';
 
 const GONE = "chrt: failed to set tid 298's policy: No such process";

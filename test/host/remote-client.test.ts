@@ -3,10 +3,10 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { copyFile, createNode, type Node, UNLIMITED, USUAL } from '#src/apps/storage/node.ts';
+import { copyFile, createNode, type Node, UNLIMITED, USUAL } from '#src/admin/storage/node.ts';
+import { CHUNK_BYTES } from '#src/base/remote-port.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { openRemoteHost, type RemoteConnection } from '#src/host/remote/client.ts';
-import { CHUNK_BYTES } from '#src/host/remote/port.ts';
 
 const open = (script: string): Promise<RemoteConnection> =>
   openRemoteHost({ file: 'sh', args: ['-c', script], env: { PATH: process.env['PATH'] ?? '' } });

@@ -3,12 +3,12 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
+import type { Commands, Log, ProcessId } from '#src/base/ports.ts';
 import { createWatchdogNotes } from '#src/cluster/quorum/watchdog-note.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
-import type { Commands, Log, ProcessId } from '#src/host/ports.ts';
-import { createResetTimer } from '#src/host/reset-timer.ts';
+import { createResetTimer } from '#src/host/watchdog/reset-timer.ts';
 
 const clock = createClock();
 /** Any character device is treated as a real watchdog. */

@@ -3,15 +3,15 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { SEND_LIMIT } from '#src/host/connection.ts';
-import { MAX_HANDSHAKES } from '#src/host/handshakes.ts';
 import {
   type Address,
   type Connection,
   FRAME_LIMIT,
   type Psk,
   type SessionListener,
-} from '#src/host/ports.ts';
+} from '#src/base/ports.ts';
+import { SEND_LIMIT } from '#src/host/connection.ts';
+import { MAX_HANDSHAKES } from '#src/host/handshakes.ts';
 import { createSessions } from '#src/host/sessions.ts';
 import { until } from '#test/host/until.ts';
 

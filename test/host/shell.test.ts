@@ -1,6 +1,6 @@
 /** A persistent shell runs several scripts with one login, and reports its own error message when it exits. */
 import { expect, onTestFinished, test } from 'vitest';
-import type { Shell } from '#src/host/ports.ts';
+import type { Shell } from '#src/base/ports.ts';
 import { openShell } from '#src/host/shell.ts';
 
 const TIMEOUT_MS = 20_000;

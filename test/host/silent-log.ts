@@ -1,5 +1,5 @@
 /** A log for tests that only check outcomes. */
-import type { Log } from '#src/host/ports.ts';
+import type { Log } from '#src/base/ports.ts';
 
 export const SILENT: Log = {
   debug() {},

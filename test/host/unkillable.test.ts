@@ -1,7 +1,7 @@
 /** Commands that hang in the kernel. Signals are suppressed here, so that an ordinary process cannot be killed either. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
+import { createDrbd } from '#src/drbd/drbd-tools.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { tempDirectory } from '#test/api/serve.ts';
 import { until } from '#test/lab/until.ts';

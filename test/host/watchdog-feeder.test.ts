@@ -3,10 +3,10 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { type Commands, errorMessage, type ProcessId, type Watchdog } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
-import { type Commands, errorMessage, type ProcessId, type Watchdog } from '#src/host/ports.ts';
-import { createWatchdogs } from '#src/host/watchdog.ts';
+import { createWatchdogs } from '#src/host/watchdog/watchdog.ts';
 import { run } from '#test/lab/run.ts';
 import { until } from '#test/lab/until.ts';
 

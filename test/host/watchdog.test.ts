@@ -6,10 +6,15 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import type { Commands } from '#src/base/ports.ts';
 import { createFiles } from '#src/host/files.ts';
-import type { Commands } from '#src/host/ports.ts';
-import { createWatchdogs } from '#src/host/watchdog.ts';
-import { configureDriver, driverFacts, refuseIdle, stopsOnClose } from '#src/host/watchdog-driver.ts';
+import { createWatchdogs } from '#src/host/watchdog/watchdog.ts';
+import {
+  configureDriver,
+  driverFacts,
+  refuseIdle,
+  stopsOnClose,
+} from '#src/host/watchdog/watchdog-driver.ts';
 
 let directory = '';
 let device = '';

@@ -1,10 +1,10 @@
 /** Configures lab hosts with the files that `picket init` writes, so that tests and benchmarks follow its defaults. */
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { clusterText, type NodeAnswers } from '#src/apps/setup/cluster-text.ts';
-import { CONFIG_DIRECTORY } from '#src/apps/setup/inventory.ts';
-import { passwordFiles } from '#src/apps/setup/node-fencing.ts';
-import { IPMI, REDFISH } from '#src/apps/setup/protocols.ts';
+import { clusterText, type NodeAnswers } from '#src/admin/setup/cluster-text.ts';
+import { CONFIG_DIRECTORY } from '#src/admin/setup/inventory.ts';
+import { passwordFiles } from '#src/admin/setup/node-fencing.ts';
+import { IPMI, REDFISH } from '#src/admin/setup/protocols.ts';
 import { BMC_USER } from './bmc.ts';
 import { DAEMON_PID } from './disturbances.ts';
 import { PICKET_HOME } from './install.ts';

@@ -3,8 +3,8 @@
  * test/integration/guests/vm-agent.long.test.ts covers the real daemon.
  */
 import { expect, it, test, vi } from 'vitest';
+import type { Clock, Commands } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
-import type { Clock, Commands } from '#src/host/ports.ts';
 import { askDaemon } from '#src/libvirt/daemon-socket.ts';
 import { LIFECYCLE, subscribe } from '#src/libvirt/domain-events.ts';
 import { reuseConnections } from '#src/libvirt/idle-connections.ts';

@@ -1,6 +1,6 @@
 /** Ports with a simulated virsh, on a host where the libvirt socket is unreachable. */
+import type { Commands } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
-import type { Commands } from '#src/host/ports.ts';
 import type { VirshPorts } from '#src/libvirt/virsh.ts';
 
 export function virshPorts(run: Commands['run']): VirshPorts {

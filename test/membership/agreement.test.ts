@@ -1,6 +1,6 @@
 /** A member refuses lower epochs, other incarnations, and anything below an epoch that it has promised. */
 import { describe, expect, test } from 'vitest';
-import type { Log } from '#src/host/ports.ts';
+import type { Log } from '#src/base/ports.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { node2, type Probe } from './support/agreement.ts';

@@ -1,7 +1,7 @@
 /** How a node confirms its view after a stall longer than deadtime, and what it may do before and after that. */
 import { describe, expect, test } from 'vitest';
+import type { Clock, Commands } from '#src/base/ports.ts';
 import { confirmedCommands } from '#src/cluster/fencing/confirmed-commands.ts';
-import type { Clock, Commands } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { createStallCheck } from '#src/membership/stall-check.ts';
 import type { Member, View } from '#src/membership/types.ts';

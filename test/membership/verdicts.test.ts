@@ -1,6 +1,6 @@
 /** Unresponsive peers are detected on time regardless of other traffic, but not because this node stalled. */
 import { describe, expect, test } from 'vitest';
-import type { Clock } from '#src/host/ports.ts';
+import type { Clock } from '#src/base/ports.ts';
 import { Detector, type PeerChange } from '#src/membership/detector.ts';
 import { createVerdicts } from '#src/membership/verdicts.ts';
 import { createTimeline } from '#src/sim/clock.ts';

@@ -10,9 +10,9 @@
  * | echo, grant         | membership/echoes.ts; membership/witness/server.ts |
  * | learn               | cluster/quorum/watchdog-policy.ts supportOf |
  * | renew, start, stop  | watchdog-policy.ts leaseEnd; watchdog-controller.ts forbidsStart |
- * | check, write, close | host/watchdog-feeder.ts; the kernel's watchdog_dev.c |
+ * | check, write, close | host/watchdog/watchdog-feeder.ts; the kernel's watchdog_dev.c |
  * | keeper's steps      | cluster/quorum/lease-keeper.ts; membership/lease-grants.ts |
- * | acknowledge, record | cluster/quorum/lease-keeper.ts; host/keeper-process.ts; membership/echoes.ts |
+ * | acknowledge, record | cluster/quorum/lease-keeper.ts; host/watchdog/keeper-process.ts; membership/echoes.ts |
  * | vouch, withdraw     | membership/witness-client.ts; membership/witness/server.ts |
  * | depend, rely        | cluster/quorum/role-keeper.ts; cluster/quorum/keeper-settings.ts |
  * | take over, fence    | membership/witness/rule.ts; cluster/fencing/self-fence-timeout.ts |

@@ -1,13 +1,13 @@
 /** The output of programs that Picket runs: fence agents, OCF agents and the DRBD tools. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { AgentTiming } from '#src/agents/agent.ts';
-import { parseStatusJson } from '#src/agents/drbd/drbd-tools.ts';
-import { parseStatusText } from '#src/agents/drbd/status-text.ts';
 import { timingFromMetadata } from '#src/agents/ocf.ts';
+import type { DrbdResource } from '#src/base/ports.ts';
+import type { AgentTiming } from '#src/config/agent.ts';
+import { parseStatusJson } from '#src/drbd/drbd-tools.ts';
+import { parseStatusText } from '#src/drbd/status-text.ts';
 import { parseMetadata } from '#src/fencing/agents/metadata.ts';
 import { lastOutput } from '#src/fencing/drivers/output.ts';
-import type { DrbdResource } from '#src/host/ports.ts';
 import { json9, OBSERVED_9, TEXT_84, TWO_VOLUMES_9, text9 } from '#test/agents/drbd/samples.ts';
 import { damaged, forAll } from './damaged.ts';
 

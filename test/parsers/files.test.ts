@@ -1,12 +1,12 @@
 /** Files that persist across daemon restarts, and files that administrators write. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { formatDuration, parseDuration } from '#src/base/duration.ts';
+import type { Files } from '#src/base/ports.ts';
 import { createBootNotes } from '#src/cluster/base/boot-note.ts';
 import { asHistory, historyText } from '#src/cluster/base/config-history.ts';
 import { createDrbdNotes } from '#src/cluster/drbd/notes.ts';
-import { formatDuration, parseDuration } from '#src/config/duration.ts';
 import { generateKey, parseKeys } from '#src/config/key-file.ts';
-import type { Files } from '#src/host/ports.ts';
 import { decode, encode } from '#src/membership/ledger-store.ts';
 import { type Journal, parseJournal } from '#src/resources/node/journal-format.ts';
 import { createDice } from '#src/sim/random.ts';

@@ -1,7 +1,7 @@
 /** libvirt's protocol, guest definitions and events. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Commands } from '#src/host/ports.ts';
+import type { Commands } from '#src/base/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { parseEvent } from '#src/libvirt/event-listener.ts';
 import { openRpc } from '#src/libvirt/rpc.ts';

@@ -1,6 +1,7 @@
 /** A damaged Redfish response never causes an exception, reads as off, or leads to another host. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { parseJson } from '#src/base/json.ts';
 import { resolveLink } from '#src/fencing/drivers/redfish/http.ts';
 import {
   isPowered,
@@ -12,7 +13,6 @@ import {
   thermalFaults,
 } from '#src/fencing/drivers/redfish/resources.ts';
 import { readSettings } from '#src/fencing/drivers/redfish/settings.ts';
-import { parseJson } from '#src/host/json.ts';
 import { smallTree } from '#test/fencing/support/redfish/trees.ts';
 import { damaged, forAll } from './damaged.ts';
 

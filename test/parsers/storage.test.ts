@@ -1,8 +1,8 @@
 /** A name or size for a storage command is either rejected with a message, or safe to pass to LVM, DRBD and libvirt. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { MIB, parseName, parseSize } from '#src/apps/storage/values.ts';
-import { HostError } from '#src/host/ports.ts';
+import { MIB, parseName, parseSize } from '#src/admin/storage/values.ts';
+import { HostError } from '#src/base/ports.ts';
 import { forAll } from './damaged.ts';
 
 const texts = (...parts: string[]) =>

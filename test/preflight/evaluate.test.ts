@@ -2,11 +2,11 @@
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { createHostCheck, createRequirementsCheck } from '#src/apps/daemon/host-check.ts';
+import type { Commands } from '#src/base/ports.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
-import type { Commands } from '#src/host/ports.ts';
 import { checkHost } from '#src/preflight/check-host.ts';
 import { HOST_CHECKS } from '#src/preflight/evaluate.ts';
 import { questionsOf } from '#src/preflight/questions.ts';

@@ -1,9 +1,9 @@
 /** The host facts that `picket doctor` collects from program output. */
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
+import type { CommandOutcome } from '#src/base/ports.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import type { CommandOutcome } from '#src/host/ports.ts';
 import { inspectHost } from '#src/preflight/inspect-host.ts';
 import { hostFindings } from '#src/views/doctor/nodes.ts';
 

@@ -1,7 +1,7 @@
 /** Naming the missing mount behind a path. */
 import { expect, test } from 'vitest';
+import { error } from '#src/api/types/guest-checks.ts';
 import type { AskPorts } from '#src/preflight/ask-host.ts';
-import { error } from '#src/preflight/guests/guest-types.ts';
 import { withMissingMounts } from '#src/preflight/guests/mount-check.ts';
 import { missingMounts } from '#src/preflight/mounts.ts';
 

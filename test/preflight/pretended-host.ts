@@ -1,5 +1,5 @@
 /** A simulated host that returns the output of the programs that src/preflight runs. */
-import type { Command, CommandOutcome } from '#src/host/ports.ts';
+import type { Command, CommandOutcome } from '#src/base/ports.ts';
 import type { AskPorts } from '#src/preflight/ask-host.ts';
 import { hintOf, withoutRepeats } from '#src/preflight/check-host.ts';
 import { evaluate, type HostFinding } from '#src/preflight/evaluate.ts';

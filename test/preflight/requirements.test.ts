@@ -1,10 +1,10 @@
 /** What `picket check` reports when this host lacks something that cluster.xml refers to. */
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
+import type { Commands } from '#src/base/ports.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
-import type { Commands } from '#src/host/ports.ts';
 import { checkHost } from '#src/preflight/check-host.ts';
 import { questionsOf } from '#src/preflight/questions.ts';
 import { checkHostRequirements } from '#test/preflight/pretended-host.ts';

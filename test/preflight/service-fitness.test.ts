@@ -2,9 +2,9 @@
 import { symlink, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
+import type { Commands } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { createCommands } from '#src/host/commands.ts';
-import type { Commands } from '#src/host/ports.ts';
 import { serviceRequirements } from '#src/preflight/collect-requirements.ts';
 import { checkRequirements } from '#src/preflight/service-fitness.ts';
 import { tempDirectory } from '#test/api/serve.ts';

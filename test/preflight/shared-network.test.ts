@@ -1,6 +1,6 @@
 /** Which networks are treated as shared. */
 import { expect, test } from 'vitest';
-import type { Command, CommandOutcome } from '#src/host/ports.ts';
+import type { Command, CommandOutcome } from '#src/base/ports.ts';
 import { isSharedNetwork } from '#src/preflight/shared-network.ts';
 
 const DEVICES = [

@@ -1,6 +1,6 @@
 /** `picket doctor` compares the size of each shared volume across the nodes, as their kernels report it in sysfs. */
 import { expect, test } from 'vitest';
-import type { HostFacts } from '#src/preflight/host-facts.ts';
+import type { HostFacts } from '#src/api/types/host-facts.ts';
 import { inspectHost } from '#src/preflight/inspect-host.ts';
 import { lineOf } from '#src/views/doctor/finding.ts';
 import { nodeFindings } from '#src/views/doctor/nodes.ts';

@@ -2,12 +2,12 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
+import { type GatherDeps, gather } from '#src/admin/report/gather.ts';
+import type { HostPart } from '#src/admin/report/host-part.ts';
 import { agents } from '#src/agents/registry.ts';
-import { type GatherDeps, gather } from '#src/apps/report/gather.ts';
-import type { HostPart } from '#src/apps/report/host-part.ts';
+import type { CommandOutcome, Commands } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
-import type { CommandOutcome, Commands } from '#src/host/ports.ts';
 import { tempDirectory } from '#test/api/serve.ts';
 import {
   CLUSTER_KEY,

@@ -1,6 +1,6 @@
 /** Stubs for the programs that a report runs. */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { TOOLS } from '#src/apps/report/tools.ts';
+import { TOOLS } from '#src/admin/report/tools.ts';
 
 /** Writes the stubs to `directory`, each with the given shell script, and returns a PATH that finds them first. */
 export function pretendedTools(directory: string, script: string): string {

@@ -1,9 +1,9 @@
 /** summary.txt has the times of a simulated pair, and a BMC is queried only if that cannot harm a fence. */
 import { expect, test } from 'vitest';
+import { type BmcStatus, bmcFile } from '#src/admin/report/bmc.ts';
+import { summary } from '#src/admin/report/summary.ts';
 import { agents } from '#src/agents/registry.ts';
-import { type BmcStatus, bmcFile } from '#src/apps/report/bmc.ts';
-import { summary } from '#src/apps/report/summary.ts';
-import { durationText } from '#src/config/elapsed-time.ts';
+import { durationText } from '#src/base/elapsed-time.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { healthy, node } from '#test/api/sample-status.ts';
 import { asked, eventsOf, statusOf } from '#test/cluster/support/cluster.ts';

@@ -1,6 +1,6 @@
 /** A context for testing one part on node n1 with vitest's fake timers. Each name is a guest on its own DRBD resource. */
-import type { Command } from '#src/host/ports.ts';
-import { NO_LOG } from '#src/host/ports.ts';
+import type { Command } from '#src/base/ports.ts';
+import { NO_LOG } from '#src/base/ports.ts';
 import type { PartContext } from '#src/reporting/part.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { entry } from '#test/resources/service-samples.ts';

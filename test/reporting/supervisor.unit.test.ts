@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { NO_LOG } from '#src/base/ports.ts';
 import type { Reporter } from '#src/cluster/reporter/contract.ts';
 import { createSupervisor } from '#src/cluster/reporter/supervisor.ts';
-import { NO_LOG } from '#src/host/ports.ts';
 
 function supervised(call: Reporter['call'] = async () => 'answer') {
   vi.useFakeTimers();

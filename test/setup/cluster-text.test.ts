@@ -1,11 +1,11 @@
 /** The initial cluster.xml is valid for any answers, and contains exactly those answers. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { isName } from '#src/admin/setup/answers.ts';
+import { supportingFiles } from '#src/admin/setup/cluster-files.ts';
+import { type ClusterAnswers, clusterText } from '#src/admin/setup/cluster-text.ts';
+import { passwordFiles } from '#src/admin/setup/node-fencing.ts';
 import { agents } from '#src/agents/registry.ts';
-import { isName } from '#src/apps/setup/answers.ts';
-import { supportingFiles } from '#src/apps/setup/cluster-files.ts';
-import { type ClusterAnswers, clusterText } from '#src/apps/setup/cluster-text.ts';
-import { passwordFiles } from '#src/apps/setup/node-fencing.ts';
 import { loadConfig } from '#src/config/load.ts';
 
 const name = fc.stringMatching(/^[\w.@+-]{1,12}$/).filter(isName);

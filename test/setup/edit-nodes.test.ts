@@ -1,12 +1,12 @@
 /** Adding and removing nodes adapts the quorum settings, and changes nothing else in cluster.xml. */
 import { expect, test } from 'vitest';
+import type { Problem } from '#src/admin/setup/answers.ts';
+import { clusterText, type NodeAnswers } from '#src/admin/setup/cluster-text.ts';
+import { addNode, removeNode } from '#src/admin/setup/edit-nodes.ts';
 import { agents } from '#src/agents/registry.ts';
 import { good } from '#src/apps/cli/setup/change.ts';
-import type { Problem } from '#src/apps/setup/answers.ts';
-import { clusterText, type NodeAnswers } from '#src/apps/setup/cluster-text.ts';
-import { addNode, removeNode } from '#src/apps/setup/edit-nodes.ts';
+import type { EditedText } from '#src/base/xml/edit.ts';
 import { loadConfig } from '#src/config/load.ts';
-import type { EditedText } from '#src/config/xml/edit.ts';
 
 const FILE = `<cluster name="c" config_version="7">
   <heartbeat><link name="lan"/></heartbeat> <!-- one network -->

@@ -1,6 +1,6 @@
 /** Parses the output of the host inventory script. */
 import { expect, test } from 'vitest';
-import { parseHostInventory } from '#src/apps/setup/inventory.ts';
+import { parseHostInventory } from '#src/admin/setup/inventory.ts';
 import { damaged, forAll } from '#test/parsers/damaged.ts';
 
 const OUTPUT = `== name

@@ -1,6 +1,6 @@
 /** Detects the networks that the hosts have in common. */
 import { expect, test } from 'vitest';
-import { heartbeatNetworks } from '#src/apps/setup/networks.ts';
+import { heartbeatNetworks } from '#src/admin/setup/networks.ts';
 import { inventory } from './hosts.ts';
 
 const host = (name: string, lines: readonly string[], ...ips: readonly string[]) => ({

@@ -1,8 +1,8 @@
 /** Files are copied to a host completely or not at all, and never overwrite existing files. */
 import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
-import { fetchFiles, type HostFile, placeFiles } from '#src/apps/setup/place-files.ts';
-import type { Shell } from '#src/host/ports.ts';
+import { fetchFiles, type HostFile, placeFiles } from '#src/admin/setup/place-files.ts';
+import type { Shell } from '#src/base/ports.ts';
 import { openShell } from '#src/host/shell.ts';
 import { tempDirectory } from '#test/api/serve.ts';
 import { until } from '#test/lab/until.ts';

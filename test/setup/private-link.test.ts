@@ -1,7 +1,7 @@
 /** The network that `picket init` selects for replication and migration, from the output of its inventory script. */
 import { expect, test } from 'vitest';
-import { parseHostInventory } from '#src/apps/setup/inventory.ts';
-import { replicationNetwork, sharedNetworks } from '#src/apps/setup/networks.ts';
+import { parseHostInventory } from '#src/admin/setup/inventory.ts';
+import { replicationNetwork, sharedNetworks } from '#src/admin/setup/networks.ts';
 import { parseLinkUses } from '#src/preflight/link-use.ts';
 
 interface Card {

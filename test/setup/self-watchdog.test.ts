@@ -2,8 +2,8 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
-import { checkSelfWatchdog } from '#src/apps/setup/self-watchdog.ts';
-import type { Shell } from '#src/host/ports.ts';
+import { checkSelfWatchdog } from '#src/admin/setup/self-watchdog.ts';
+import type { Shell } from '#src/base/ports.ts';
 import { openShell } from '#src/host/shell.ts';
 
 test('each device is judged by its own attributes, and a watchdog that Picket has armed is not in use', async () => {

@@ -1,10 +1,10 @@
 /** The cluster.xml elements for the common kinds of services. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { parseOffers } from '#src/admin/setup/offers.ts';
+import { removeService } from '#src/admin/setup/remove-service.ts';
+import { type ServiceParts, serviceLines } from '#src/admin/setup/service.ts';
 import { agents } from '#src/agents/registry.ts';
-import { parseOffers } from '#src/apps/setup/offers.ts';
-import { removeService } from '#src/apps/setup/remove-service.ts';
-import { type ServiceParts, serviceLines } from '#src/apps/setup/service.ts';
 import { addToRm } from '#src/config/edit/add-guest.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { damaged, forAll } from '#test/parsers/damaged.ts';

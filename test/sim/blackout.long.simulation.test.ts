@@ -1,9 +1,9 @@
 /** A host of the reference pair boots without its peer: what a client sees, and what an operator has to do. */
 import { expect, test } from 'vitest';
-import { BLACKOUTS } from '#src/sim/pair/blackouts.ts';
-import { AS_IN_THE_GUIDE, type Wiring } from '#src/sim/pair/config.ts';
-import { runTrial } from '#src/sim/pair/trial.ts';
 import { thorough } from '#test/runner/full-length.ts';
+import { BLACKOUTS } from '#test/simulator/pair/blackouts.ts';
+import { AS_IN_THE_GUIDE, type Wiring } from '#test/simulator/pair/config.ts';
+import { runTrial } from '#test/simulator/pair/trial.ts';
 
 const WIRINGS: readonly Wiring[] = [
   { ...AS_IN_THE_GUIDE, witness: true, watchdog: 'fallback' },

@@ -6,8 +6,8 @@ import { expect, test } from 'vitest';
 
 const PROGRAM = `
   import { createHash } from 'node:crypto';
-  const { randomSimulation } = await import('#src/sim/scenario/random.ts');
-  const { readScenarioConfig } = await import('#src/sim/scenario/config.ts');
+  const { randomSimulation } = await import('#test/simulator/scenario/random.ts');
+  const { readScenarioConfig } = await import('#test/simulator/scenario/config.ts');
   const { createWorldFrom } = await import('#src/sim/world.ts');
   const digests = [];
   for (const seed of process.argv.slice(1).map(Number)) {

@@ -2,12 +2,12 @@
 import { expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { configText } from '#src/sim/daemon-run.ts';
-import { AS_IN_THE_GUIDE, NODES } from '#src/sim/pair/config.ts';
-import { FAULTS } from '#src/sim/pair/faults.ts';
-import { OPERATIONS } from '#src/sim/pair/operations.ts';
-import type { Pair } from '#src/sim/pair/pair.ts';
-import { runTrial, type Trial, UNAFFECTED } from '#src/sim/pair/trial.ts';
 import { failoverTimeNotes } from '#src/views/doctor/failover-time.ts';
+import { AS_IN_THE_GUIDE, NODES } from '#test/simulator/pair/config.ts';
+import { FAULTS } from '#test/simulator/pair/faults.ts';
+import { OPERATIONS } from '#test/simulator/pair/operations.ts';
+import type { Pair } from '#test/simulator/pair/pair.ts';
+import { runTrial, type Trial, UNAFFECTED } from '#test/simulator/pair/trial.ts';
 
 const HARMLESS = { own: UNAFFECTED, others: UNAFFECTED };
 

@@ -1,18 +1,18 @@
 /** One fault and no operator: what a client of the reference pair sees, with the fault on either host. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
+import { clusterText } from '#src/admin/setup/cluster-text.ts';
 import { agents } from '#src/agents/registry.ts';
-import { clusterText } from '#src/apps/setup/cluster-text.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { AS_IN_THE_GUIDE, NODES, pairXml, RECOMMENDED } from '#src/sim/pair/config.ts';
-import { FAULTS } from '#src/sim/pair/faults.ts';
-import { OPERATIONS } from '#src/sim/pair/operations.ts';
-import { runTrial, type Trial, UNAFFECTED } from '#src/sim/pair/trial.ts';
-import { WITNESS_FAULTS } from '#src/sim/pair/witness-faults.ts';
-import { readSimulationConfig } from '#src/sim/scenario/config.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { sample } from '#test/runner/full-length.ts';
+import { AS_IN_THE_GUIDE, NODES, pairXml, RECOMMENDED } from '#test/simulator/pair/config.ts';
+import { FAULTS } from '#test/simulator/pair/faults.ts';
+import { OPERATIONS } from '#test/simulator/pair/operations.ts';
+import { runTrial, type Trial, UNAFFECTED } from '#test/simulator/pair/trial.ts';
+import { WITNESS_FAULTS } from '#test/simulator/pair/witness-faults.ts';
+import { readSimulationConfig } from '#test/simulator/scenario/config.ts';
 
 /** The number of the step in docs/acceptance.md, and the host that the step affects. */
 const STEPS: Readonly<Record<string, { readonly step: number; readonly host: number }>> = {

@@ -5,8 +5,6 @@ import type { Action } from '#src/sim/action.ts';
 import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import type { SimHost } from '#src/sim/host.ts';
 import { hasNoEligibleNode } from '#src/sim/obstacles.ts';
-import { AS_IN_THE_GUIDE } from '#src/sim/pair/config.ts';
-import { createPair } from '#src/sim/pair/pair.ts';
 import { createFencingInvariants } from '#src/sim/rules/fencing-invariants.ts';
 import { createInvariants, Violation } from '#src/sim/rules/invariants.ts';
 import { createPeerInvariants } from '#src/sim/rules/peer-invariants.ts';
@@ -14,6 +12,8 @@ import { createViewInvariants } from '#src/sim/rules/view-invariants.ts';
 import { createWorld } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, runningCluster } from '#test/cluster/support/cluster.ts';
+import { AS_IN_THE_GUIDE } from '#test/simulator/pair/config.ts';
+import { createPair } from '#test/simulator/pair/pair.ts';
 import { entryOn, stepUntil, tamper } from './support.ts';
 
 const TWO = { nodes: 2, services: [{ name: 'a' }] };

@@ -4,9 +4,9 @@
  */
 import { availableParallelism } from 'node:os';
 import { describe, expect, test } from 'vitest';
-import { randomSimulation } from '#src/sim/scenario/random.ts';
-import { runSimulation } from '#src/sim/scenario/run.ts';
 import { thorough } from '#test/runner/full-length.ts';
+import { randomSimulation } from '#test/simulator/scenario/random.ts';
+import { runSimulation } from '#test/simulator/scenario/run.ts';
 import { SABOTAGES } from '../../tools/sabotage/list.ts';
 import { runSabotages } from '../../tools/sabotage/run.ts';
 

@@ -3,8 +3,8 @@ import { describe, expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { type DurableState, NOTHING_KNOWN } from '#src/membership/ledger-store.ts';
 import type { Epoch } from '#src/membership/types.ts';
-import { judge, readCheck, type Witnessed, writeCheck } from '#src/sim/scenario/checks.ts';
-import { type Names, tokenize } from '#src/sim/scenario/forms.ts';
+import { judge, readCheck, type Witnessed, writeCheck } from '#test/simulator/scenario/checks.ts';
+import { type Names, tokenize } from '#test/simulator/scenario/forms.ts';
 
 const NAMES: Names = {
   nodes: [1, 2, 3].map((id) => ({ id, name: `node${id}` })),

@@ -1,9 +1,9 @@
 /** Random scenarios are reproducible, cover all cluster sizes and faults, and can be shrunk when they fail. */
 import { describe, expect, test } from 'vitest';
 import type { Action, Simulation } from '#src/sim/action.ts';
-import { readScenarioConfig, readSimulationConfig } from '#src/sim/scenario/config.ts';
-import { randomSimulation } from '#src/sim/scenario/random.ts';
-import { shrink } from '#src/sim/scenario/shrink.ts';
+import { readScenarioConfig, readSimulationConfig } from '#test/simulator/scenario/config.ts';
+import { randomSimulation } from '#test/simulator/scenario/random.ts';
+import { shrink } from '#test/simulator/scenario/shrink.ts';
 
 const MANY: readonly Simulation[] = Array.from({ length: 400 }, (_, seed) => randomSimulation(seed));
 

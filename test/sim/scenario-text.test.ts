@@ -3,10 +3,15 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Action, Simulation } from '#src/sim/action.ts';
 import { createDice } from '#src/sim/random.ts';
-import { randomCluster } from '#src/sim/scenario/cluster.ts';
-import { namesOf } from '#src/sim/scenario/forms.ts';
-import { randomSimulation } from '#src/sim/scenario/random.ts';
-import { parseScenario, printScenario, printSimulation, withExpected } from '#src/sim/scenario/text.ts';
+import { randomCluster } from '#test/simulator/scenario/cluster.ts';
+import { namesOf } from '#test/simulator/scenario/forms.ts';
+import { randomSimulation } from '#test/simulator/scenario/random.ts';
+import {
+  parseScenario,
+  printScenario,
+  printSimulation,
+  withExpected,
+} from '#test/simulator/scenario/text.ts';
 
 const CLUSTER = randomCluster(createDice(4), 3);
 const NODE = fc.constantFrom(...CLUSTER.nodes);

@@ -5,8 +5,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { hasFeature } from '#src/sim/scenario/features.ts';
 import { ifThorough, thorough } from '#test/runner/full-length.ts';
+import { hasFeature } from '#test/simulator/scenario/features.ts';
 
 const SEEDS = process.env['PICKET_SEEDS'] ?? (thorough ? '80' : '8');
 const FIRST = process.env['PICKET_FIRST_SEED'] ?? '1';

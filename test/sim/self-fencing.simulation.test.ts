@@ -1,8 +1,8 @@
 /** The reference pair with a witness and self-fencing: which faults reset a host, as its client sees them. */
 import { describe, expect, test } from 'vitest';
-import { NODES, RECOMMENDED } from '#src/sim/pair/config.ts';
-import { FAULTS } from '#src/sim/pair/faults.ts';
-import { runTrial, type Trial, UNAFFECTED } from '#src/sim/pair/trial.ts';
+import { NODES, RECOMMENDED } from '#test/simulator/pair/config.ts';
+import { FAULTS } from '#test/simulator/pair/faults.ts';
+import { runTrial, type Trial, UNAFFECTED } from '#test/simulator/pair/trial.ts';
 
 async function passes(trial: Trial, node: number, wiring = RECOMMENDED): Promise<void> {
   const { violation, log } = await runTrial(trial, wiring, node, node);

@@ -1,8 +1,8 @@
 /** With fast_failover, the first turn of the fence race has no time for the isolation check, which must run earlier. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { runScenario } from '#src/sim/scenario/run.ts';
-import { parseScenario } from '#src/sim/scenario/text.ts';
+import { runScenario } from '#test/simulator/scenario/run.ts';
+import { parseScenario } from '#test/simulator/scenario/text.ts';
 
 const XML = readFileSync(new URL('../scenarios/clusters/two-node-ping.xml', import.meta.url), 'utf8').replace(
   'keepalive="1s"',

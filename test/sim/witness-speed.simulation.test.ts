@@ -1,9 +1,9 @@
 /** On the reference pair, a witness removes the fence delay and adds no wait, whichever host fails. */
 import { describe, expect, test } from 'vitest';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Action } from '#src/sim/action.ts';
-import { AS_IN_THE_GUIDE, NODES, type Wiring } from '#src/sim/pair/config.ts';
-import { createPair } from '#src/sim/pair/pair.ts';
+import { AS_IN_THE_GUIDE, NODES, type Wiring } from '#test/simulator/pair/config.ts';
+import { createPair } from '#test/simulator/pair/pair.ts';
 
 const DEADTIME_MS = 10_000;
 /** The witness's round trip and its write to disk, and the jitter of the simulated devices. */

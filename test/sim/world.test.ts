@@ -3,9 +3,9 @@ import { describe, expect, test } from 'vitest';
 import { createTimeline } from '#src/sim/clock.ts';
 import { createDice } from '#src/sim/random.ts';
 import { createInvariants } from '#src/sim/rules/invariants.ts';
-import { readScenarioConfig } from '#src/sim/scenario/config.ts';
-import { randomSimulation } from '#src/sim/scenario/random.ts';
 import { createWorld, createWorldFrom } from '#src/sim/world.ts';
+import { readScenarioConfig } from '#test/simulator/scenario/config.ts';
+import { randomSimulation } from '#test/simulator/scenario/random.ts';
 
 const PLAN = { nodes: 3, services: [{ name: 'a' }, { name: 'b' }] };
 

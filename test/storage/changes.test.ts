@@ -1,9 +1,9 @@
 /** `disk attach`, `disk create --attach` and `guest cdrom` on the model. crashes.simulation.test.ts interrupts them. */
 import { describe, expect, test } from 'vitest';
+import { serialOf } from '#src/admin/storage/guest-drives.ts';
+import { mediaDirectory } from '#src/admin/storage/guest-media.ts';
+import { drivesOf } from '#src/admin/storage/managed-guest.ts';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
-import { serialOf } from '#src/apps/storage/guest-drives.ts';
-import { mediaDirectory } from '#src/apps/storage/guest-media.ts';
-import { drivesOf } from '#src/apps/storage/managed-guest.ts';
 import { addDisk } from '#src/config/edit/add-disk.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { diskAttach, diskGrow, diskRemove, guestCdrom, guestCreate, guestRemove } from './commands.ts';

@@ -2,9 +2,9 @@
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { usableContent } from '#src/apps/storage/cloud-init-files.ts';
-import { readLimited } from '#src/config/text-file.ts';
-import { HostError } from '#src/host/ports.ts';
+import { usableContent } from '#src/admin/storage/cloud-init-files.ts';
+import { HostError } from '#src/base/ports.ts';
+import { readLimited } from '#src/base/text-file.ts';
 
 const USER = '#cloud-config\npassword: S3CRET\nchpasswd:\n  expire: false\n';
 const content = (data: string | Buffer, name: Parameters<typeof usableContent>[0] = 'user-data') =>

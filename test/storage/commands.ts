@@ -1,20 +1,20 @@
 /** The storage commands with the arguments that most tests use. */
+import type { DesignName } from '#src/admin/storage/designs/design.ts';
+import { planDiskAttach } from '#src/admin/storage/disk-attach.ts';
+import { planDiskCreate } from '#src/admin/storage/disk-create.ts';
+import { planDiskGrow } from '#src/admin/storage/disk-grow.ts';
+import { planDiskInit } from '#src/admin/storage/disk-init.ts';
+import { planDiskRemove } from '#src/admin/storage/disk-remove.ts';
+import { planDiskVerify } from '#src/admin/storage/disk-verify.ts';
+import { type CdromRequest, planGuestCdrom } from '#src/admin/storage/guest-cdrom.ts';
+import { type GuestRequest, planGuestCreate } from '#src/admin/storage/guest-create.ts';
+import { planGuestRemove } from '#src/admin/storage/guest-remove.ts';
+import { planNodeRebuild } from '#src/admin/storage/node-rebuild.ts';
+import { success } from '#src/admin/storage/plan.ts';
+import { planSetLink } from '#src/admin/storage/set-link.ts';
+import { inspectSplitBrain } from '#src/admin/storage/split-brain.ts';
+import { parseSize } from '#src/admin/storage/values.ts';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
-import type { DesignName } from '#src/apps/storage/designs/design.ts';
-import { planDiskAttach } from '#src/apps/storage/disk-attach.ts';
-import { planDiskCreate } from '#src/apps/storage/disk-create.ts';
-import { planDiskGrow } from '#src/apps/storage/disk-grow.ts';
-import { planDiskInit } from '#src/apps/storage/disk-init.ts';
-import { planDiskRemove } from '#src/apps/storage/disk-remove.ts';
-import { planDiskVerify } from '#src/apps/storage/disk-verify.ts';
-import { type CdromRequest, planGuestCdrom } from '#src/apps/storage/guest-cdrom.ts';
-import { type GuestRequest, planGuestCreate } from '#src/apps/storage/guest-create.ts';
-import { planGuestRemove } from '#src/apps/storage/guest-remove.ts';
-import { planNodeRebuild } from '#src/apps/storage/node-rebuild.ts';
-import { success } from '#src/apps/storage/plan.ts';
-import { planSetLink } from '#src/apps/storage/set-link.ts';
-import { inspectSplitBrain } from '#src/apps/storage/split-brain.ts';
-import { parseSize } from '#src/apps/storage/values.ts';
 import { GIB } from './model/state.ts';
 
 export const IMAGE = '/root/debian.qcow2';

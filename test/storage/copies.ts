@@ -1,16 +1,15 @@
 /** A backup and an unmanaged guest in the model, with the commands that copy them. */
-
 import { once } from 'node:events';
 import { expect } from 'vitest';
-import type { Manifest, ServiceSettings } from '#src/apps/backup/manifest.ts';
-import { DAMAGED } from '#src/apps/backup/manifest.ts';
-import { planGuestRestore, type RestoreRequest } from '#src/apps/backup/restore/guest-restore.ts';
-import type { Backup } from '#src/apps/backup/store.ts';
+import type { Manifest, ServiceSettings } from '#src/admin/backup/manifest.ts';
+import { DAMAGED } from '#src/admin/backup/manifest.ts';
+import { planGuestRestore, type RestoreRequest } from '#src/admin/backup/restore/guest-restore.ts';
+import type { Backup } from '#src/admin/backup/store.ts';
+import { type ImportRequest, planGuestImport } from '#src/admin/storage/copies/guest-import.ts';
+import type { Node } from '#src/admin/storage/node.ts';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
-import { type ImportRequest, planGuestImport } from '#src/apps/storage/copies/guest-import.ts';
-import type { Node } from '#src/apps/storage/node.ts';
+import { HostError } from '#src/base/ports.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import { HostError } from '#src/host/ports.ts';
 import { guestUuid } from '#test/lab/guest/guest.ts';
 import { IMAGE } from './commands.ts';
 import { configOf } from './model/daemon.ts';

@@ -1,8 +1,8 @@
 /** A storage command that is interrupted after any change finishes when it is repeated, and never damages other data. */
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, test } from 'vitest';
+import { parseRecord } from '#src/admin/storage/snapshot-record.ts';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
-import { parseRecord } from '#src/apps/storage/snapshot-record.ts';
 import {
   CDROMS,
   diskAttach,

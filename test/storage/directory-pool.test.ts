@@ -1,8 +1,8 @@
 /** A pair with DRBD and a shared directory, which is not always mounted. */
 import { expect, test } from 'vitest';
+import { planGuestImport } from '#src/admin/storage/copies/guest-import.ts';
+import { markerOf } from '#src/admin/storage/designs/directory.ts';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
-import { planGuestImport } from '#src/apps/storage/copies/guest-import.ts';
-import { markerOf } from '#src/apps/storage/designs/directory.ts';
 import { POOL_RECORD } from '#src/libvirt/host-paths.ts';
 import { diskAttach, diskCreate, diskGrow, guestCreate, guestRemove } from './commands.ts';
 import { run } from './model/run.ts';

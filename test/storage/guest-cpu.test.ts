@@ -1,6 +1,6 @@
 /** The CPU of a created or imported guest. */
 import { expect, test } from 'vitest';
-import { commonCpu } from '#src/apps/storage/guest-cpu.ts';
+import { commonCpu } from '#src/admin/storage/guest-cpu.ts';
 import { guestCreate } from './commands.ts';
 import { guestImport, withOriginal } from './copies.ts';
 import { run } from './model/run.ts';

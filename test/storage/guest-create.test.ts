@@ -1,9 +1,8 @@
 /** The drives and the cloud-init data of a new guest. test/integration/guest-commands runs the real virt-install. */
-
 import { describe, expect, test } from 'vitest';
-import { freeTarget } from '#src/apps/storage/guest-drives.ts';
-import { parsePublicKeys } from '#src/apps/storage/guest-ssh-keys.ts';
-import { plainText } from '#src/config/text-file.ts';
+import { freeTarget } from '#src/admin/storage/guest-drives.ts';
+import { parsePublicKeys } from '#src/admin/storage/guest-ssh-keys.ts';
+import { plainText } from '#src/base/text-file.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { CDROMS, diskCreate, guestCreate, guestRemove, IMAGE } from './commands.ts';
 import { OVMF } from './model/libvirt.ts';

@@ -1,7 +1,7 @@
 /** `picket guest import` in the model. crashes.simulation.test.ts interrupts it, and import-disks.programs.test.ts uses real images. */
 import { expect, test } from 'vitest';
-import { withoutDiscard, withoutDisks } from '#src/apps/storage/copies/definition.ts';
-import { readTree, renderTree } from '#src/config/xml/tree.ts';
+import { withoutDiscard, withoutDisks } from '#src/admin/storage/copies/definition.ts';
+import { readTree, renderTree } from '#src/base/xml/tree.ts';
 import { guestRemove, IMAGE } from './commands.ts';
 import { diskElement, domainXml, firmwareOn, guestImport, withOriginal } from './copies.ts';
 import { run } from './model/run.ts';

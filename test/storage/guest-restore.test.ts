@@ -1,6 +1,6 @@
 /** `picket guest restore` as a rollback, a clone and a recovery. crashes.simulation.test.ts interrupts it. */
 import { describe, expect, test } from 'vitest';
-import type { RestoreRequest } from '#src/apps/backup/restore/guest-restore.ts';
+import type { RestoreRequest } from '#src/admin/backup/restore/guest-restore.ts';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import { heldGuests } from '#src/config/edit/held-guests.ts';
 import { guestsOf } from '#src/config/guests.ts';

@@ -1,9 +1,9 @@
 /** `picket guest snapshot` and `picket guest revert`. crashes.simulation.test.ts repeats them after each interruption. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { dataDisks } from '#src/apps/backup/restore/present-disks.ts';
-import { restoreCommand } from '#src/apps/backup/restore/repetition.ts';
-import { parseRecord } from '#src/apps/storage/snapshot-record.ts';
+import { dataDisks } from '#src/admin/backup/restore/present-disks.ts';
+import { restoreCommand } from '#src/admin/backup/restore/repetition.ts';
+import { parseRecord } from '#src/admin/storage/snapshot-record.ts';
 import { heldGuests } from '#src/config/edit/held-guests.ts';
 import {
   diskAttach,

@@ -1,18 +1,17 @@
 /** The image checks of `picket guest create`, with the real qemu-img. The new disk is a file. */
-
 import { createHash } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
-import type { Survey } from '#src/apps/storage/designs/design.ts';
-import { imageCopy } from '#src/apps/storage/guest-media.ts';
-import { convertImage } from '#src/apps/storage/images/convert.ts';
-import { firmwareOfDisk, firmwareOfImage } from '#src/apps/storage/images/firmware.ts';
-import { createNode } from '#src/apps/storage/node.ts';
-import { readGuests } from '#src/apps/storage/tools/libvirt.ts';
+import type { Survey } from '#src/admin/storage/designs/design.ts';
+import { imageCopy } from '#src/admin/storage/guest-media.ts';
+import { convertImage } from '#src/admin/storage/images/convert.ts';
+import { firmwareOfDisk, firmwareOfImage } from '#src/admin/storage/images/firmware.ts';
+import { createNode } from '#src/admin/storage/node.ts';
+import { readGuests } from '#src/admin/storage/tools/libvirt.ts';
+import type { Clock } from '#src/base/ports.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
-import type { Clock } from '#src/host/ports.ts';
 import { openRemoteHost } from '#src/host/remote/client.ts';
 import { must } from '#test/lab/run.ts';
 import { realNode } from './real-node.ts';

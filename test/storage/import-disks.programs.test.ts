@@ -1,10 +1,10 @@
 /** The disks of `picket guest import`, with the real qemu-img. */
 import { open, readFile } from 'node:fs/promises';
 import { beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { inspectOriginal, writeMarks } from '#src/apps/storage/copies/import-disks.ts';
-import type { Inventory } from '#src/apps/storage/inventory.ts';
-import { runAll, type Step } from '#src/apps/storage/plan.ts';
-import { readTree, type XmlNode } from '#src/config/xml/tree.ts';
+import { inspectOriginal, writeMarks } from '#src/admin/storage/copies/import-disks.ts';
+import type { Inventory } from '#src/admin/storage/inventory.ts';
+import { runAll, type Step } from '#src/admin/storage/plan.ts';
+import { readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import { createClock } from '#src/host/clock.ts';
 import { scratchDirectory } from '#test/backup/fixtures.ts';
 import { must } from '#test/lab/run.ts';

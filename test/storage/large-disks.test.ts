@@ -1,13 +1,13 @@
 /** The work of the storage commands that grows with the size of a disk. */
 import { expect, test } from 'vitest';
+import { createNode } from '#src/admin/storage/node.ts';
+import { zeroVolume } from '#src/admin/storage/zeroing.ts';
 import type { DoctorResult } from '#src/api/types/doctor.ts';
-import { createNode } from '#src/apps/storage/node.ts';
-import { zeroVolume } from '#src/apps/storage/zeroing.ts';
+import type { Clock } from '#src/base/ports.ts';
+import type { RemoteHost } from '#src/base/remote-port.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import type { Clock } from '#src/host/ports.ts';
-import type { RemoteHost } from '#src/host/remote/port.ts';
-import type { DrbdDefinition } from '#src/preflight/drbd/definitions.ts';
-import { resyncLimit, resyncOptions } from '#src/preflight/drbd/resync-rate.ts';
+import type { DrbdDefinition } from '#src/drbd/definitions.ts';
+import { resyncLimit, resyncOptions } from '#src/drbd/resync-rate.ts';
 import { resyncNotes } from '#src/views/doctor/resync-rate.ts';
 import { diskCreate, diskGrow, diskRemove } from './commands.ts';
 import { demote, promote } from './model/drbd.ts';

@@ -1,8 +1,8 @@
 /** The link and the shared secret of a DRBD resource. */
 import { expect, test } from 'vitest';
-import { createNode } from '#src/apps/storage/node.ts';
+import { createNode } from '#src/admin/storage/node.ts';
+import type { RemoteHost } from '#src/base/remote-port.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import type { RemoteHost } from '#src/host/remote/port.ts';
 import { diskCreate, diskInit, drbdSetLink, nodeRebuild } from './commands.ts';
 import { configOf } from './model/daemon.ts';
 import { replicaOf } from './model/replication.ts';

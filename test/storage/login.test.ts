@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import type { NodeStatus } from '#src/api/types/status.ts';
 import { asRoot, logIn, loginsTo, SSH_FAILED } from '#src/apps/cli/setup/login.ts';
+import { HostError } from '#src/base/ports.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import { HostError } from '#src/host/ports.ts';
 
 const NODE = {
   name: 'n2',

@@ -1,10 +1,10 @@
 /** A node for the storage commands that runs the real programs of this machine. */
 import { createReadStream, existsSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
-import type { SurveyedNode } from '#src/apps/storage/designs/design.ts';
-import { createNode } from '#src/apps/storage/node.ts';
+import type { SurveyedNode } from '#src/admin/storage/designs/design.ts';
+import { createNode } from '#src/admin/storage/node.ts';
+import { CHUNK_BYTES } from '#src/base/remote-port.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import { CHUNK_BYTES } from '#src/host/remote/port.ts';
 import { run } from '#test/lab/run.ts';
 
 export function realNode(name: string): SurveyedNode {

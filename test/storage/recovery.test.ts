@@ -1,11 +1,11 @@
 /** `picket guest restore --all` onto hosts with other names. */
 import { expect, test } from 'vitest';
-import { CONFIG_FILE, configFile } from '#src/apps/backup/manifest.ts';
-import { type RecoveryRequest, recoveryPlanner } from '#src/apps/backup/recovery/plan.ts';
-import type { Backup, ListedBackup } from '#src/apps/backup/store.ts';
+import { CONFIG_FILE, configFile } from '#src/admin/backup/manifest.ts';
+import { type RecoveryRequest, recoveryPlanner } from '#src/admin/backup/recovery/plan.ts';
+import type { Backup, ListedBackup } from '#src/admin/backup/store.ts';
+import type { DesignName } from '#src/admin/storage/designs/design.ts';
+import { fail, type Node } from '#src/admin/storage/node.ts';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
-import type { DesignName } from '#src/apps/storage/designs/design.ts';
-import { fail, type Node } from '#src/apps/storage/node.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { diskCreate, diskGrow, diskInit, diskRemove, guestCreate, guestRemove } from './commands.ts';
 import { backupOf, type Contents, guestRestore } from './copies.ts';

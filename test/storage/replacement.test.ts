@@ -1,11 +1,10 @@
 /** Three hosts: `picket node add`'s limits, new disks, and `picket node rebuild --replaces`. */
-
 import { expect, test } from 'vitest';
+import { addNode, removeNode } from '#src/admin/setup/edit-nodes.ts';
+import type { DesignName } from '#src/admin/storage/designs/design.ts';
+import { planDiskCreate } from '#src/admin/storage/disk-create.ts';
+import { planNodeRebuild } from '#src/admin/storage/node-rebuild.ts';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
-import { addNode, removeNode } from '#src/apps/setup/edit-nodes.ts';
-import type { DesignName } from '#src/apps/storage/designs/design.ts';
-import { planDiskCreate } from '#src/apps/storage/disk-create.ts';
-import { planNodeRebuild } from '#src/apps/storage/node-rebuild.ts';
 import { diskAttach, guestCreate, nodeRebuild } from './commands.ts';
 import { guestRestore } from './copies.ts';
 import { configOf } from './model/daemon.ts';

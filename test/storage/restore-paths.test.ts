@@ -1,8 +1,8 @@
 /** `picket guest restore --disk`. */
 import { expect, test } from 'vitest';
-import type { RestoreRequest } from '#src/apps/backup/restore/guest-restore.ts';
-import { success } from '#src/apps/storage/plan.ts';
-import { missingMedia } from '#src/apps/storage/rebuild-settings.ts';
+import type { RestoreRequest } from '#src/admin/backup/restore/guest-restore.ts';
+import { success } from '#src/admin/storage/plan.ts';
+import { missingMedia } from '#src/admin/storage/rebuild-settings.ts';
 import { diskElement, domainXml, guestRestore } from './copies.ts';
 import { run } from './model/run.ts';
 import { diskPathOf, GIB, putFile, type World } from './model/state.ts';

@@ -1,6 +1,6 @@
 /** What a rollback keeps and reports, and how it differs from a repeated recovery. */
 import { describe, expect, test } from 'vitest';
-import { drivesOf, withDevice } from '#src/apps/storage/managed-guest.ts';
+import { drivesOf, withDevice } from '#src/admin/storage/managed-guest.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { diskAttach, diskRemove, guestRemove } from './commands.ts';
 import { type Contents, diskElement, firmwareFilesOf, guestRestore, withFirmware } from './copies.ts';

@@ -1,11 +1,11 @@
 /** A storage command yields to another operation between two steps, and during a long one. */
 import { expect, test, vi } from 'vitest';
+import { execute, type Step, success, waitFor } from '#src/admin/storage/plan.ts';
 import { timeoutError } from '#src/api/client-error.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Planner, watchForStop } from '#src/apps/cli/storage/run-plan.ts';
-import { execute, type Step, success, waitFor } from '#src/apps/storage/plan.ts';
+import { type Clock, HostError } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
-import { type Clock, HostError } from '#src/host/ports.ts';
 import { guestCreate } from './commands.ts';
 import { guestImport, guestRestore, withOriginal } from './copies.ts';
 import { run } from './model/run.ts';

@@ -2,10 +2,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { requireSameSectors, sectorSizeOf } from '#src/apps/storage/sector-sizes.ts';
+import { requireSameSectors, sectorSizeOf } from '#src/admin/storage/sector-sizes.ts';
+import type { Commands } from '#src/base/ports.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
-import type { Commands } from '#src/host/ports.ts';
 import { inspectHost } from '#src/preflight/inspect-host.ts';
 import { nodeFindings } from '#src/views/doctor/nodes.ts';
 import { healthy, NOW } from '#test/api/sample-status.ts';

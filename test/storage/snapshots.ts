@@ -1,12 +1,12 @@
 /** The snapshot commands for the guest web in the model. */
 import { expect } from 'vitest';
-import { dataDisks } from '#src/apps/backup/restore/present-disks.ts';
-import { planSnapshotDelete } from '#src/apps/backup/snapshot/delete.ts';
-import { planRevert } from '#src/apps/backup/snapshot/revert.ts';
-import { planSnapshot, type SnapshotSource } from '#src/apps/backup/snapshot/take.ts';
-import type { Export } from '#src/apps/backup/source/protocol.ts';
+import { dataDisks } from '#src/admin/backup/restore/present-disks.ts';
+import { planSnapshotDelete } from '#src/admin/backup/snapshot/delete.ts';
+import { planRevert } from '#src/admin/backup/snapshot/revert.ts';
+import { planSnapshot, type SnapshotSource } from '#src/admin/backup/snapshot/take.ts';
+import type { Export } from '#src/admin/backup/source/protocol.ts';
+import { fail } from '#src/admin/storage/node.ts';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
-import { fail } from '#src/apps/storage/node.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { firmwareFilesOf, firmwareOn, withFirmware } from './copies.ts';
 import { configOf } from './model/daemon.ts';

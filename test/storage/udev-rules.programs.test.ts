@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { Agent, Operation } from '#src/agents/agent.ts';
 import { hidingContent } from '#src/agents/mapped/hidden-volumes.ts';
+import type { Agent, Operation } from '#src/config/agent.ts';
 import { createFiles } from '#src/host/files.ts';
 import { must } from '#test/lab/run.ts';
 

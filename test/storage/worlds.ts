@@ -1,7 +1,7 @@
 /** The initial states of the storage tests, and the views of a state that they compare. */
 import { expect } from 'vitest';
+import type { DesignName } from '#src/admin/storage/designs/design.ts';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
-import type { DesignName } from '#src/apps/storage/designs/design.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { CDROMS, diskCreate, diskInit, guestCreate, IMAGE } from './commands.ts';
 import { configOf, reconcile } from './model/daemon.ts';

@@ -1,11 +1,11 @@
 /** The scratch volume of a running guest with the real LVM, DRBD and libvirt, without a daemon. The tests share the hosts. */
 import { writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Reply, type Request, runFile } from '#src/apps/backup/source/protocol.ts';
-import { planDiskCreate } from '#src/apps/storage/disk-create.ts';
-import { planDiskGrow } from '#src/apps/storage/disk-grow.ts';
-import { takeInventory } from '#src/apps/storage/inventory.ts';
-import { execute } from '#src/apps/storage/plan.ts';
+import { type Reply, type Request, runFile } from '#src/admin/backup/source/protocol.ts';
+import { planDiskCreate } from '#src/admin/storage/disk-create.ts';
+import { planDiskGrow } from '#src/admin/storage/disk-grow.ts';
+import { takeInventory } from '#src/admin/storage/inventory.ts';
+import { execute } from '#src/admin/storage/plan.ts';
 import { domainXml } from '#test/lab/guest/guest.ts';
 import { shell } from './bare-hosts.ts';
 import { boot } from './cluster.ts';

@@ -1,7 +1,7 @@
 /** The periodic comparison on the kernel's DRBD, and a disk that hangs on the Secondary. The hosts run no guests, which saves time. */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { PEER_TIMEOUT } from '#src/preflight/drbd/peer-timeout.ts';
+import { PEER_TIMEOUT } from '#src/drbd/peer-timeout.ts';
 import { boot, createVmCluster, lastConsoles, ownerOf, startPicket, statusWhen, WAIT_MS } from './cluster.ts';
 import { drbdFiles, drbdOf, type VmDrbd } from './drbd.ts';
 import type { VmLab } from './lab.ts';

@@ -4,10 +4,10 @@
  */
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
-import { adjust } from '#src/apps/storage/designs/replicas.ts';
+import { adjust } from '#src/admin/storage/designs/replicas.ts';
+import type { Commands } from '#src/base/ports.ts';
 import { createRaidParser } from '#src/cluster/health/hardware-raid.ts';
-import type { Commands } from '#src/host/ports.ts';
+import { createDrbd } from '#src/drbd/drbd-tools.ts';
 import { mayBelongToGuest } from '#src/preflight/disks/guest-arrays.ts';
 import { shell } from './bare-hosts.ts';
 import { boot } from './cluster.ts';

@@ -3,10 +3,10 @@
  * slowly on these hosts, so only the last test runs the command there. The others run its steps over SSH.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { LOAD_FILES, type TimerDriver } from '#src/admin/setup/bmc-watchdog.ts';
+import { readInventory } from '#src/admin/setup/inventory.ts';
 import { applyBmcWatchdogs, type HostChange, planBmcWatchdogs } from '#src/apps/cli/setup/bmc-watchdogs.ts';
-import { LOAD_FILES, type TimerDriver } from '#src/apps/setup/bmc-watchdog.ts';
-import { readInventory } from '#src/apps/setup/inventory.ts';
-import type { Shell } from '#src/host/ports.ts';
+import type { Shell } from '#src/base/ports.ts';
 import { openShell } from '#src/host/shell.ts';
 import { BMC_USER } from '#test/lab/bmc.ts';
 import { clusterXml, read } from '#test/whatif/support.ts';

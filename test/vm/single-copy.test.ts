@@ -1,11 +1,11 @@
 /** A disk that is created while the peer is off, on the kernel's DRBD and without a daemon. Each test continues from the previous one. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { newDisk } from '#src/apps/storage/disk-create.ts';
-import { choosePool, takeInventory } from '#src/apps/storage/inventory.ts';
-import type { Cluster } from '#src/apps/storage/node.ts';
-import { planNodeRebuild } from '#src/apps/storage/node-rebuild.ts';
-import { execute, success } from '#src/apps/storage/plan.ts';
+import { newDisk } from '#src/admin/storage/disk-create.ts';
+import { choosePool, takeInventory } from '#src/admin/storage/inventory.ts';
+import type { Cluster } from '#src/admin/storage/node.ts';
+import { planNodeRebuild } from '#src/admin/storage/node-rebuild.ts';
+import { execute, success } from '#src/admin/storage/plan.ts';
 import { shell } from './bare-hosts.ts';
 import { boot } from './cluster.ts';
 import { createVmLab, type VmLab } from './lab.ts';

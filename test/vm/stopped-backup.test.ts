@@ -1,7 +1,7 @@
 /** The backup helper reads the disk of a stopped guest on the kernel's storage, without a daemon. The tests share the hosts. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Reply, type Request, runFile } from '#src/apps/backup/source/protocol.ts';
+import { type Reply, type Request, runFile } from '#src/admin/backup/source/protocol.ts';
 import { domainXml } from '#test/lab/guest/guest.ts';
 import { shell } from './bare-hosts.ts';
 import { boot } from './cluster.ts';

@@ -1,5 +1,5 @@
 /** Lets the plans of the storage commands run on virtual hosts that have no daemon and no libvirt. */
-import { type Cluster, createNode } from '#src/apps/storage/node.ts';
+import { type Cluster, createNode } from '#src/admin/storage/node.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createRandom } from '#src/host/random.ts';
 import { clusterXml, read } from '#test/whatif/support.ts';

@@ -1,6 +1,6 @@
 /** A data disk that stalls, hangs or crawls under kernel DRBD, on the reference pair with a witness and watchdogs. */
 import { expect } from 'vitest';
-import { PEER_TIMEOUT } from '#src/preflight/drbd/peer-timeout.ts';
+import { PEER_TIMEOUT } from '#src/drbd/peer-timeout.ts';
 import { HOSTS, peerOf } from '#test/lab/pair/pair.ts';
 import { defineRowTests } from '#test/lab/pair/row-tests.ts';
 import { DEVICE } from './bare-hosts.ts';

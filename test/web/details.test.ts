@@ -1,11 +1,10 @@
 /** The parts of the page that combine the status with cluster.xml, the DRBD state or the events. */
-
 import { expect, test } from 'vitest';
-import { withStandAlone } from '#src/agents/drbd/condition.ts';
 import { agents } from '#src/agents/registry.ts';
+import type { DrbdConnection, DrbdResource } from '#src/base/ports.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { DrbdConnection, DrbdResource } from '#src/host/ports.ts';
+import { withStandAlone } from '#src/drbd/condition.ts';
 import { parseAddresses } from '#src/preflight/guests/devices.ts';
 import { failoverDetails, filterEvents } from '#src/views/web/events.ts';
 import { pageView } from '#src/views/web/page-view.ts';

@@ -4,7 +4,7 @@ import { type ControlClient, TOO_OLD } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { ServiceCommand } from '#src/api/types/commands.ts';
 import { createCommandHandler } from '#src/apps/web/orders/handler.ts';
-import type { Clock } from '#src/host/ports.ts';
+import type { Clock } from '#src/base/ports.ts';
 import { asked, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 
 const ALL = ['service:ui', 'service:app', 'service:db'];

@@ -2,15 +2,15 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { simulatedText } from '#src/apps/cli/simulate/text.ts';
-import { AS_IN_THE_GUIDE, pairXml, type Wiring } from '#src/sim/pair/config.ts';
-import { FAULTS } from '#src/sim/pair/faults.ts';
-import { UNAFFECTED } from '#src/sim/pair/trial.ts';
 import { readEvents } from '#src/sim/whatif/event-text.ts';
 import { whatIf } from '#src/sim/whatif/question.ts';
 import type { Simulated } from '#src/sim/whatif/result.ts';
 import { simulate, startedCluster } from '#src/sim/whatif/simulate.ts';
 import { USUAL_MIGRATION } from '#src/sim/whatif/usual-times.ts';
 import { sample } from '#test/runner/full-length.ts';
+import { AS_IN_THE_GUIDE, pairXml, type Wiring } from '#test/simulator/pair/config.ts';
+import { FAULTS } from '#test/simulator/pair/faults.ts';
+import { UNAFFECTED } from '#test/simulator/pair/trial.ts';
 import { read, serviceOf } from './support.ts';
 
 const SWITCH = ['cut link lan', 'repair link lan of node1 at 100s', 'repair link lan of node2 at 130s'];

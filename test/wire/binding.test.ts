@@ -1,6 +1,6 @@
 /** A daemon starts with the links whose addresses it can bind, and adds the others when their addresses appear. */
 import { expect, test } from 'vitest';
-import { HostError } from '#src/host/ports.ts';
+import { HostError } from '#src/base/ports.ts';
 import { BIND_RETRY_MS, createBinding } from '#src/wire/binding.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';

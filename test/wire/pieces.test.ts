@@ -1,6 +1,6 @@
 /** Fragmented frames arrive complete and in order, with at most one piece in flight. */
 import { expect, test } from 'vitest';
-import type { Connection } from '#src/host/ports.ts';
+import type { Connection } from '#src/base/ports.ts';
 import { inPieces } from '#src/wire/pieces.ts';
 
 /** Two endpoints. `carry` delivers the frames in flight and returns their lengths. */

@@ -1,6 +1,6 @@
 /** The witness reports a disk that could not store the next vote, and rarely writes to find that out. */
 import { expect, test, vi } from 'vitest';
-import { HostError, pause } from '#src/host/ports.ts';
+import { HostError, pause } from '#src/base/ports.ts';
 import { createDiskCheck } from '#src/membership/witness/disk-check.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';

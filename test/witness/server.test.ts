@@ -1,6 +1,6 @@
 /** The witness responds only to nodes with the key, stores its grants durably, and ignores replayed requests. */
 import { expect, test } from 'vitest';
-import { HostError } from '#src/host/ports.ts';
+import { HostError } from '#src/base/ports.ts';
 import type { StoredVote } from '#src/membership/witness/rule.ts';
 import type { WitnessServer } from '#src/membership/witness/server.ts';
 import { deriveKeys } from '#src/wire/keys.ts';

@@ -1,5 +1,5 @@
 /** Witness clients without a network. */
-import type { Clock, Datagrams } from '#src/host/ports.ts';
+import type { Clock, Datagrams } from '#src/base/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import type { StoredVote } from '#src/membership/witness/rule.ts';
 import { createWitnessServer, type WitnessServer } from '#src/membership/witness/server.ts';

@@ -29,7 +29,7 @@ export const DISKS: readonly Sabotage[] = [
     rules: ['S6', 'L1'],
     patches: [
       {
-        file: 'agents/drbd/condition.ts',
+        file: 'drbd/condition.ts',
         find: "(peerRole === 'Unknown' || agreed.length < volumes)",
         replace: 'agreed.length > volumes',
       },
@@ -52,7 +52,7 @@ export const DISKS: readonly Sabotage[] = [
     what: 'A stale copy is used because DRBD made it UpToDate when it connected to a peer without a disk.',
     rules: ['S6'],
     patches: [
-      { file: 'agents/drbd/condition.ts', find: 'connected.find(({ peerDisks }) => !isAttached(peerDisks))', replace: 'connected.find(() => false)' },
+      { file: 'drbd/condition.ts', find: 'connected.find(({ peerDisks }) => !isAttached(peerDisks))', replace: 'connected.find(() => false)' },
     ],
     seeds: 40,
     nodes: 2,
@@ -64,7 +64,7 @@ export const DISKS: readonly Sabotage[] = [
     rules: ['S6'],
     patches: [
       {
-        file: 'agents/drbd/condition.ts',
+        file: 'drbd/condition.ts',
         find: "const stale = disks.find((disk) => disk !== 'UpToDate');",
         replace: "const stale = disks.find((disk) => disk !== 'UpToDate' && disk !== 'Consistent');",
       },

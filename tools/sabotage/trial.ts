@@ -3,12 +3,12 @@
  * with hook.ts preloaded. The last line of output is a Trial as JSON.
  */
 import { readFileSync } from 'node:fs';
-import { runSequence } from '#src/sim/pair/sequences/run.ts';
-import { parseSequence } from '#src/sim/pair/sequences/sequence.ts';
-import { randomSimulation } from '#src/sim/scenario/random.ts';
-import { checkReadiness } from '#src/sim/scenario/readiness-check.ts';
-import { type Broken, runScenario, runSimulation } from '#src/sim/scenario/run.ts';
-import { parseScenario } from '#src/sim/scenario/text.ts';
+import { runSequence } from '#test/simulator/pair/sequences/run.ts';
+import { parseSequence } from '#test/simulator/pair/sequences/sequence.ts';
+import { randomSimulation } from '#test/simulator/scenario/random.ts';
+import { checkReadiness } from '#test/simulator/scenario/readiness-check.ts';
+import { type Broken, runScenario, runSimulation } from '#test/simulator/scenario/run.ts';
+import { parseScenario } from '#test/simulator/scenario/text.ts';
 import { initXml } from '../sim/init-config.ts';
 import { findSabotage } from './list.ts';
 import type { Trial } from './result.ts';

@@ -1,8 +1,8 @@
 /** Runs scenario files and compares each log with the expected one. With `update`, records the log instead. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { logLine, runScenario, type ScenarioOutcome } from '#src/sim/scenario/run.ts';
-import { parseScenario, ScenarioError, withExpected } from '#src/sim/scenario/text.ts';
+import { logLine, runScenario, type ScenarioOutcome } from '#test/simulator/scenario/run.ts';
+import { parseScenario, ScenarioError, withExpected } from '#test/simulator/scenario/text.ts';
 import type { WorldOptions } from '#src/sim/world.ts';
 import { eventText } from './event-text.ts';
 

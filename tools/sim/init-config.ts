@@ -1,7 +1,7 @@
 /** Generates the reference pair's cluster.xml with the code of `picket init`, which src/sim may not import. */
-import { clusterText } from '#src/apps/setup/cluster-text.ts';
-import type { PduAnswers } from '#src/apps/setup/node-fencing.ts';
-import { guestsXml, NODES, type Wiring } from '#src/sim/pair/config.ts';
+import { clusterText } from '#src/admin/setup/cluster-text.ts';
+import type { PduAnswers } from '#src/admin/setup/node-fencing.ts';
+import { guestsXml, NODES, type Wiring } from '#test/simulator/pair/config.ts';
 import { FENCE_PROGRAM } from '#src/sim/power.ts';
 
 const PDU: PduAnswers = {

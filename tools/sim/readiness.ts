@@ -1,5 +1,5 @@
 /** Runs the readiness check for a range of seeds, and reports violations and how often each result occurred. */
-import { checkReadiness } from '#src/sim/scenario/readiness-check.ts';
+import { checkReadiness } from '#test/simulator/scenario/readiness-check.ts';
 import type { SeedOptions } from './seeds.ts';
 
 /** Resolves with the exit code. */

@@ -2,12 +2,12 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { EXEMPTIONS, type Exemption } from '#src/sim/counts.ts';
-import { calmScenario } from '#src/sim/pair/calm.ts';
-import { randomSequence } from '#src/sim/pair/sequences/random.ts';
-import { randomSimulation, type SeedKind } from '#src/sim/scenario/random.ts';
-import { type Outcome, runSimulation } from '#src/sim/scenario/run.ts';
-import { shrink } from '#src/sim/scenario/shrink.ts';
-import { printSimulation } from '#src/sim/scenario/text.ts';
+import { calmScenario } from '#test/simulator/pair/calm.ts';
+import { randomSequence } from '#test/simulator/pair/sequences/random.ts';
+import { randomSimulation, type SeedKind } from '#test/simulator/scenario/random.ts';
+import { type Outcome, runSimulation } from '#test/simulator/scenario/run.ts';
+import { shrink } from '#test/simulator/scenario/shrink.ts';
+import { printSimulation } from '#test/simulator/scenario/text.ts';
 import { replayCommand, showShrunk } from './sequences.ts';
 
 export class WrongArguments extends Error {}

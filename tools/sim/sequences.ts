@@ -1,7 +1,7 @@
 /** Runs one sequence on the reference pair, and prints a failing one as the command that reproduces it. */
-import { runSequence } from '#src/sim/pair/sequences/run.ts';
-import { parseSequence, printSequence, type Sequence } from '#src/sim/pair/sequences/sequence.ts';
-import { shrinkSequence } from '#src/sim/pair/sequences/shrink.ts';
+import { runSequence } from '#test/simulator/pair/sequences/run.ts';
+import { parseSequence, printSequence, type Sequence } from '#test/simulator/pair/sequences/sequence.ts';
+import { shrinkSequence } from '#test/simulator/pair/sequences/shrink.ts';
 import { initXml } from './init-config.ts';
 
 export function replayCommand(sequence: Sequence): string {

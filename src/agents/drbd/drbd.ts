@@ -2,16 +2,23 @@
  * The `drbd` type: a replicated device that is Primary where its service runs. A start promotes it and a stop demotes
  * it. The device stays up and keeps replicating on every node that may run the service.
  */
+import { formatDuration } from '#src/base/duration.ts';
+import { pause } from '#src/base/ports.ts';
 import { loadModule } from '#src/conditions/kernel-modules.ts';
-import { formatDuration } from '#src/config/duration.ts';
-import { pause } from '#src/host/ports.ts';
-import type { Agent, AgentTiming, MonitorResult, Operation, OperationResult, Unready } from '../agent.ts';
+import type {
+  Agent,
+  AgentTiming,
+  MonitorResult,
+  Operation,
+  OperationResult,
+  Unready,
+} from '#src/config/agent.ts';
+import { copyFault, faultOf, replicaState, unready } from '#src/drbd/condition.ts';
+import { createHistoryCheck } from '#src/drbd/kernel-log.ts';
+import { createDrbdWatch, type DrbdWatch } from '#src/drbd/watch.ts';
 import { agentEnvironment } from '../environment.ts';
 import { attribute, wrong } from '../mapped/attribute-kinds.ts';
-import { copyFault, faultOf, replicaState, unready } from './condition.ts';
-import { createHistoryCheck } from './kernel-log.ts';
 import { demote, isShared, promote, resourceOf, share, takeDown, toolsFor } from './role.ts';
-import { createDrbdWatch, type DrbdWatch } from './watch.ts';
 
 const TIMING: AgentTiming = {
   // DRBD waits up to 60 s for the fence-peer handler and cannot be interrupted.

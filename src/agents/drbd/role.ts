@@ -11,14 +11,14 @@ import {
   type Millis,
   pause,
   readTextOrEmpty,
-} from '#src/host/ports.ts';
-import type { Operation, OperationResult } from '../agent.ts';
+} from '#src/base/ports.ts';
+import type { Operation, OperationResult } from '#src/config/agent.ts';
+import { mayPromote } from '#src/drbd/condition.ts';
+import { createDrbd, type DrbdTools } from '#src/drbd/drbd-tools.ts';
+import type { DrbdWatch } from '#src/drbd/watch.ts';
 import { durationOf } from '../attributes.ts';
 import { agentEnvironment } from '../environment.ts';
 import { isOn } from '../mapped/attribute-kinds.ts';
-import { mayPromote } from './condition.ts';
-import { createDrbd, type DrbdTools } from './drbd-tools.ts';
-import type { DrbdWatch } from './watch.ts';
 
 /** How long a start waits for a transient condition. DRBD may detect a dead peer later than the cluster does. */
 const TRANSIENT_WAIT_MS: Millis = 15_000;

@@ -1,9 +1,8 @@
 /** Extends the OCF agent IPaddr2 with link monitoring and an optional delay after a stop. */
-
 import { checkBridgePorts } from '#src/agents/carrier.ts';
-import { parseDuration } from '#src/config/duration.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
-import type { Agent, Operation, OperationResult } from '../agent.ts';
+import { parseDuration } from '#src/base/duration.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
+import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
 import { type Interface, readInterfaces } from '../interfaces.ts';
 import { recheck } from '../recheck.ts';
 import { ipOf } from './addresses.ts';

@@ -1,6 +1,6 @@
 /** The ip type: a floating address, managed by the OCF agent IPaddr2. */
-import { canonicalIp, ipv4Bits, unusableIp } from '#src/config/addresses/address.ts';
-import type { AttributeFinding } from '../agent.ts';
+import { canonicalIp, ipv4Bits, unusableIp } from '#src/base/address.ts';
+import type { AttributeFinding } from '#src/config/agent.ts';
 import type { Attributes } from '../attributes.ts';
 import { attribute, ignored, NFS_LOCK, passed, wrong } from './attribute-kinds.ts';
 import { given, type MappedType } from './mapped-type.ts';

@@ -1,6 +1,6 @@
 /** Attribute constructors for the tables in this directory. */
+import type { AttributeFinding, AttributeSpec } from '#src/config/agent.ts';
 import { parseFlag } from '#src/config/reading/attribute-values.ts';
-import type { AttributeFinding, AttributeSpec } from '../agent.ts';
 import type { MappedAttribute } from './mapped-type.ts';
 
 type Rest = Partial<Omit<MappedAttribute, 'name' | 'doc'>>;

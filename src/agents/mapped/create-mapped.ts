@@ -1,6 +1,6 @@
 /** Creates an agent that maps attributes to parameters with a table and delegates to the `ocf` type. */
-import { parseDuration } from '#src/config/duration.ts';
-import type { Agent, AgentTiming, Operation } from '../agent.ts';
+import { parseDuration } from '#src/base/duration.ts';
+import type { Agent, AgentTiming, Operation } from '#src/config/agent.ts';
 import type { Attributes } from '../attributes.ts';
 import { given, type MappedType, parametersOf } from './mapped-type.ts';
 

@@ -2,8 +2,8 @@
  * Detects another machine that answers for a service address. The result is only a warning, because the conflict would
  * follow the service to any node.
  */
-import type { Millis } from '#src/host/ports.ts';
-import type { Agent, Operation } from '../agent.ts';
+import type { Millis } from '#src/base/ports.ts';
+import type { Agent, Operation } from '#src/config/agent.ts';
 import type { Attributes } from '../attributes.ts';
 import { runProgram } from '../environment.ts';
 import { readInterfaces } from '../interfaces.ts';

@@ -2,9 +2,8 @@
  * Extends the OCF agent exportfs. With `unlock_on_stop`, the kernel releases all client locks on the whole file system.
  * Other services may export the same file system, so the locks are released only when its last export stops.
  */
-
 import { catchHostError } from '#src/agents/outcome-messages.ts';
-import type { Agent, Operation } from '../agent.ts';
+import type { Agent, Operation } from '#src/config/agent.ts';
 import { deviceOf, readMounts } from './mount-table.ts';
 
 /** Exports of this host, one line for each client: `/srv/a 10.0.0.0/24(rw,...)`; exportfs(8). */

@@ -2,7 +2,7 @@
  * Extends the OCF agent exportfs. A restart of the NFS server and `exportfs -r` remove every export that is not listed in
  * /etc/exports. A recovery would also stop the file system and the address, so the monitor restores only the export.
  */
-import type { Agent, Operation } from '../agent.ts';
+import type { Agent, Operation } from '#src/config/agent.ts';
 import { deviceOf, readMounts } from './mount-table.ts';
 
 /** Wraps the agent so that a periodic monitor exports the directory again. */

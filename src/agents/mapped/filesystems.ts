@@ -1,5 +1,5 @@
 /** The types based on the OCF agent Filesystem: fs, clusterfs, gfs2, netfs, bind-mount and btrfs. */
-import type { AttributeFinding } from '../agent.ts';
+import type { AttributeFinding } from '#src/config/agent.ts';
 import type { Attributes } from '../attributes.ts';
 import {
   attribute,

@@ -2,11 +2,10 @@
  * Fails the stop of a file system that a container or a sandboxed unit still has mounted. An unmount does not reach
  * the mount namespaces with private propagation, and the next owner would mount the device a second time.
  */
-
 import { runProgram } from '#src/agents/environment.ts';
 import { catchHostError } from '#src/agents/outcome-messages.ts';
-import { readTextOrEmpty } from '#src/host/ports.ts';
-import type { Agent, Operation } from '../agent.ts';
+import { readTextOrEmpty } from '#src/base/ports.ts';
+import type { Agent, Operation } from '#src/config/agent.ts';
 import { ocfAgentName, ocfParameter } from '../ocf-disks.ts';
 import { blockDevice } from './block-device.ts';
 import { type Mount, parseMounts, readMounts } from './mount-table.ts';

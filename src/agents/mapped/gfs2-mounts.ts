@@ -1,6 +1,6 @@
 /** Reads the state of GFS2 mounts from the kernel. This takes no locks, so it works while a file system is blocked. */
-import { readTextOrEmpty } from '#src/host/ports.ts';
-import type { Operation } from '../agent.ts';
+import { readTextOrEmpty } from '#src/base/ports.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { readMounts } from './mount-table.ts';
 import { directoryOf } from './unmounting.ts';
 

@@ -2,7 +2,7 @@
  * Extends the OCF agent Filesystem to detect a GFS2 withdrawal, which follows a disk or metadata error. The mount is
  * then still listed, but all access fails and an unmount hangs.
  */
-import type { Agent, Operation } from '../agent.ts';
+import type { Agent, Operation } from '#src/config/agent.ts';
 import { gfs2Mount } from './gfs2-mounts.ts';
 
 /** Wraps the agent so that a withdrawn file system fails both the monitor and the stop immediately. */

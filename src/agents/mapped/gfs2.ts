@@ -3,8 +3,8 @@
  * requirements are checked first.
  */
 import { runProgram } from '#src/agents/environment.ts';
+import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
 import { isInstanceOn } from '#src/config/services/instances.ts';
-import type { Agent, Operation, OperationResult } from '../agent.ts';
 import type { Attributes } from '../attributes.ts';
 import { blockDevice } from './block-device.ts';
 import { given } from './mapped-type.ts';

@@ -1,5 +1,5 @@
 /** Marks the volumes of an `lvm` resource for the rules in packaging/udev, which detect only lvmlockd's groups themselves. */
-import type { Agent, Operation } from '../agent.ts';
+import type { Agent, Operation } from '#src/config/agent.ts';
 import { given } from './mapped-type.ts';
 import { groupOf } from './volumes.ts';
 

@@ -3,9 +3,9 @@
  * shared volume group is activated, and releases all its locks after the last one is deactivated.
  */
 import { runProgram } from '#src/agents/environment.ts';
+import { type CommandOutcome, type Millis, pause } from '#src/base/ports.ts';
+import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
 import { isInstanceOn } from '#src/config/services/instances.ts';
-import { type CommandOutcome, type Millis, pause } from '#src/host/ports.ts';
-import type { Agent, Operation, OperationResult } from '../agent.ts';
 import { explainOutcome } from '../outcome-messages.ts';
 import { callSystemctl, systemctlReason } from '../systemctl.ts';
 import { groupOf } from './volumes.ts';

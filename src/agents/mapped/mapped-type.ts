@@ -2,7 +2,7 @@
  * Describes an rgmanager type that an OCF agent implements, as a table that maps attributes to agent parameters.
  * create-mapped.ts creates the agents from these tables.
  */
-import type { Agent, AttributeFinding, AttributeSpec } from '../agent.ts';
+import type { Agent, AttributeFinding, AttributeSpec } from '#src/config/agent.ts';
 import type { Attributes } from '../attributes.ts';
 
 export interface MappedType {

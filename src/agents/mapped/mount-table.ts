@@ -1,5 +1,5 @@
 /** Reads this host's mounts from /proc/self/mountinfo. See proc_pid_mountinfo(5). */
-import { type Files, readText } from '#src/host/ports.ts';
+import { type Files, readText } from '#src/base/ports.ts';
 
 export interface Mount {
   /** Device number, e.g. `8:1`; the same wherever one file system is mounted. */

@@ -5,7 +5,7 @@
  */
 import { runProgram } from '#src/agents/environment.ts';
 import { resultOf } from '#src/agents/outcome-messages.ts';
-import type { Agent, Operation, OperationResult } from '../agent.ts';
+import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
 import { explainOutcome } from '../outcome-messages.ts';
 import { given } from './mapped-type.ts';
 import { groupOf } from './volumes.ts';

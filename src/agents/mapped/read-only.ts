@@ -2,8 +2,7 @@
  * Extends the OCF agent Filesystem to detect a local file system that no longer accepts writes. The agent only checks
  * that it is mounted. Nothing is written here, so a file system that is frozen for a backup is not affected.
  */
-
-import type { Agent, MonitorResult, Operation } from '../agent.ts';
+import type { Agent, MonitorResult, Operation } from '#src/config/agent.ts';
 import { runProgram } from '../environment.ts';
 import { mountMode, ocfParameter } from '../ocf-disks.ts';
 import { type Mount, readMounts } from './mount-table.ts';

@@ -1,6 +1,5 @@
 /** Web, DNS and directory server types: apache, named, openldap, tomcat-5 and tomcat-6. */
-
-import type { AttributeFinding } from '../agent.ts';
+import type { AttributeFinding } from '#src/config/agent.ts';
 import type { Attributes } from '../attributes.ts';
 import {
   attribute,

@@ -5,10 +5,9 @@
  * It skips that search for bind mounts. Each stop therefore presents the mount as a bind mount, and this module finds
  * the other mounts by device number.
  */
-
 import { runProgram } from '#src/agents/environment.ts';
 import { catchHostError, explainOutcome } from '#src/agents/outcome-messages.ts';
-import type { Agent, Operation, OperationResult } from '../agent.ts';
+import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
 import { isOn } from './attribute-kinds.ts';
 import { isWithin, type Mount, readMounts } from './mount-table.ts';
 

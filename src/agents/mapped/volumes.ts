@@ -1,5 +1,5 @@
 /** The types based on the OCF agent LVM-activate: lvm (one node at a time) and clvm (shared). */
-import type { AttributeFinding } from '../agent.ts';
+import type { AttributeFinding } from '#src/config/agent.ts';
 import type { Attributes } from '../attributes.ts';
 import { attribute, flag, NFS_LOCK, passed, SELF_FENCE, wrong } from './attribute-kinds.ts';
 import { given, type MappedType } from './mapped-type.ts';

@@ -5,9 +5,9 @@
  * holds them back while the guest is paused (qemu_can_send_packet), so a copy that does not run never announces itself.
  * A frame from the host would have neither property. The cost is that libvirt marks the guest as tainted.
  */
-import { readTextOrEmpty } from '#src/host/ports.ts';
+import { readTextOrEmpty } from '#src/base/ports.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
-import type { Operation } from '../agent.ts';
 import { connectionOf } from './guest.ts';
 import { guestSettings } from './settings.ts';
 import { isLocalQemu } from './stray-guest.ts';

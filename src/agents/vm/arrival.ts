@@ -8,8 +8,8 @@
  * replaces them in each later migration. Equal statistics therefore identify the migration. There are none under Xen,
  * after post-copy, or after a restart of libvirt.
  */
+import type { MigrationTarget } from '#src/config/agent.ts';
 import { type Answer, callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
-import type { MigrationTarget } from '../agent.ts';
 import { type GuestState, kindOf } from './domain-state.ts';
 import type { Guest } from './guest.ts';
 import { routesTo } from './migrate-command.ts';

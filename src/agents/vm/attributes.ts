@@ -1,6 +1,6 @@
 /** Attributes of a `<vm>` element, for the configuration check and the reference. */
+import type { AttributeFinding, AttributeSpec } from '#src/config/agent.ts';
 import { parseFlag } from '#src/config/reading/attribute-values.ts';
-import type { AttributeFinding, AttributeSpec } from '../agent.ts';
 import { attribute, doubtful, ignored, isOn, needless, wrong } from '../mapped/attribute-kinds.ts';
 import { type DriverAttribute, driverOf } from './driver.ts';
 import { isEncrypted } from './encryption.ts';

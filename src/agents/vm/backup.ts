@@ -1,5 +1,6 @@
 /** Makes `picket guest backup` give way, because its libvirt job blocks a migration or a save. Other backups are not touched. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
+import type { Operation } from '#src/config/agent.ts';
 import {
   type BackupRecord,
   backupPaths,
@@ -7,7 +8,6 @@ import {
   JOB_SOCKET,
   readBackupRecord,
 } from '#src/libvirt/backup-record.ts';
-import type { Operation } from '../agent.ts';
 import type { Guest } from './guest.ts';
 
 /** The backup normally aborts its own job. If both did, the later abort could hit the migration that follows. */

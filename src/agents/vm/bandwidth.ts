@@ -1,5 +1,5 @@
 /** The default bandwidth limit of migrations, which leaves room for DRBD and heartbeats on their link. */
-import { type LinkSpeedPorts, linkSpeedTo } from '#src/host/link-speed.ts';
+import { type LinkSpeedPorts, linkSpeedTo } from '#src/base/link-speed.ts';
 
 /** Packet headers take another 6 %, so about a tenth of the link stays free and its queue stays short. */
 const SHARE_OF_LINK = 0.85;

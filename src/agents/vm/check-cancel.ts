@@ -1,6 +1,6 @@
 /** Determines whether a guest's migration can still be canceled. */
 import { failed } from '#src/agents/outcome-messages.ts';
-import type { Operation, OperationResult } from '../agent.ts';
+import type { Operation, OperationResult } from '#src/config/agent.ts';
 import { kindOf, stateText } from './domain-state.ts';
 import { isInPostCopy } from './end-migration.ts';
 import { openGuest } from './guest.ts';

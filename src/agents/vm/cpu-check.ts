@@ -1,6 +1,7 @@
 /** Prevents a host-passthrough guest from continuing on a CPU that lacks one of its features, where it would crash. */
+import { type Millis, readTextOrEmpty } from '#src/base/ports.ts';
 import { lacksFeatures, restartRemedy } from '#src/conditions/cpu-text.ts';
-import { type Millis, readTextOrEmpty } from '#src/host/ports.ts';
+import type { MigrationTarget } from '#src/config/agent.ts';
 import {
   featuresOf,
   guestFeatures,
@@ -12,7 +13,6 @@ import {
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { type RunningCpu, runningCpu } from '#src/libvirt/running-cpu.ts';
 import { callVirsh, DEFINE_MS, type Virsh } from '#src/libvirt/virsh.ts';
-import type { MigrationTarget } from '../agent.ts';
 import { type Guest, isHere } from './guest.ts';
 import { routesTo } from './migrate-command.ts';
 import { migrationSettings } from './settings.ts';

@@ -1,6 +1,5 @@
 /** Defines a guest in libvirt before it starts, from the configured file. */
-
-import { HostError, type Millis, readText } from '#src/host/ports.ts';
+import { HostError, type Millis, readText } from '#src/base/ports.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { withRelaxedCpu } from '#src/libvirt/relaxed-cpu.ts';
 import { DEFINE_MS } from '#src/libvirt/virsh.ts';

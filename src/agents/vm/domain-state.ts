@@ -1,6 +1,6 @@
 /** Interprets the guest state that `virsh domstate --reason` reports. */
+import type { MonitorResult } from '#src/config/agent.ts';
 import type { DomainState } from '#src/libvirt/readings.ts';
-import type { MonitorResult } from '../agent.ts';
 
 export interface GuestState extends DomainState {
   /** Overrides libvirt's state where that is misleading (see Driver.finalStates). */

@@ -1,5 +1,5 @@
 /** Decides whether a migration sends the guest's memory through libvirt's encrypted connection. */
-import type { MigrationTarget } from '../agent.ts';
+import type { MigrationTarget } from '#src/config/agent.ts';
 import type { Route } from './migrate-command.ts';
 import type { MigrationSettings } from './settings.ts';
 

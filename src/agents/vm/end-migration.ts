@@ -2,7 +2,7 @@
  * Aborts an outgoing migration. With --p2p, the migration is a libvirt job that outlives both virsh and the daemon, so
  * a guest that runs here now could run elsewhere a moment later. A probe of the source is valid only after this step.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { type Guest, type Observation, openGuest } from './guest.ts';
 import { isBusy, isOutgoing } from './job-info.ts';
 

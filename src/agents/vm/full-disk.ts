@@ -2,8 +2,8 @@
  * QEMU pauses a guest whose storage is full, and keeps its memory and the failed write. A restart would lose both and
  * could not help, so the guest stays paused and is resumed until the write succeeds.
  */
-import type { MonitorResult, Operation } from '#src/agents/agent.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
+import type { MonitorResult, Operation } from '#src/config/agent.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { isJobLockTimeout } from '#src/libvirt/refusal.ts';
 import { instanceName } from '../instance.ts';

@@ -1,10 +1,10 @@
 /** Access to one guest for the duration of an operation, bounded by its deadline. */
-import { type Millis, pause } from '#src/host/ports.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { hostUri } from '#src/libvirt/host-uri.ts';
 import { isAbsent } from '#src/libvirt/refusal.ts';
 import { type Answer, callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
 import { xenDomain } from '#src/libvirt/xl.ts';
-import type { Operation } from '../agent.ts';
 import { isAmbiguous } from './attributes.ts';
 import { type DomainKind, type GuestState, kindOf, stateText } from './domain-state.ts';
 import { type Driver, driverOf } from './driver.ts';

@@ -9,8 +9,8 @@
  * - It acts only while the handover note of its own migration is unchanged. picketd changes the note before it pauses or
  *   stops the guest, or reports it as stopped after the migration.
  */
+import type { MigrationTarget } from '#src/config/agent.ts';
 import { VIRSH_ENVIRONMENT } from '#src/libvirt/virsh.ts';
-import type { MigrationTarget } from '../agent.ts';
 import { IDENTIFYING, LAST_MIGRATION } from './arrival.ts';
 import type { Guest } from './guest.ts';
 import { handoverNotePath, writeHandoverNote } from './handover-note.ts';

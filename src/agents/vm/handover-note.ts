@@ -3,8 +3,8 @@
  * never run as "paused (user)", exactly like a guest that an operator paused, so only this note can distinguish them.
  * The note survives a daemon restart, but not a reboot.
  */
-import type { Files, Millis } from '#src/host/ports.ts';
-import type { Handover, Operation } from '../agent.ts';
+import type { Files, Millis } from '#src/base/ports.ts';
+import type { Handover, Operation } from '#src/config/agent.ts';
 import { instanceName } from '../instance.ts';
 
 export type HandoverNote =

@@ -1,9 +1,8 @@
 /** Detects faults in the host's network or storage that make a healthy guest look hung. */
-
-import { find, type XmlNode } from '#src/config/xml/tree.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
+import { find, type XmlNode } from '#src/base/xml/tree.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { diskOf } from '#src/libvirt/domain-xml.ts';
-import type { Operation } from '../agent.ts';
 import { checkCarrier } from '../carrier.ts';
 import { runProgram } from '../environment.ts';
 

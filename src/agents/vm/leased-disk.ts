@@ -1,8 +1,8 @@
 /** Finds a disk of a guest that is on NFSv4. See Agent.leasedDisk. */
 import { agentEnvironment } from '#src/agents/environment.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { mountOf } from '#src/libvirt/image-locks.ts';
-import type { Operation } from '../agent.ts';
 import { openGuest } from './guest.ts';
 
 export async function leasedDisk(operation: Operation): Promise<string | undefined> {

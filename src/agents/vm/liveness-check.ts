@@ -1,9 +1,9 @@
 /** The `alive` attribute: its syntax, and one attempt to reach the guest. */
-import { canonicalIp, unusableIp } from '#src/config/addresses/address.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { canonicalIp, unusableIp } from '#src/base/address.ts';
+import type { Millis } from '#src/base/ports.ts';
+import type { AttributeFinding, Operation } from '#src/config/agent.ts';
 import { isAgentUnresponsive } from '#src/libvirt/refusal.ts';
 import type { Answer } from '#src/libvirt/virsh.ts';
-import type { AttributeFinding, Operation } from '../agent.ts';
 import { type Attributes, durationOf, lastLine } from '../attributes.ts';
 import { runProgram } from '../environment.ts';
 import { wrong } from '../mapped/attribute-kinds.ts';

@@ -3,11 +3,10 @@
  * on this host before, and has then run for `alive_timeout` without a response or disk I/O. Any doubt restarts that time.
  * The state is kept only in memory, so a new daemon never recovers a guest that it has not seen respond.
  */
-
-import { durationText } from '#src/config/elapsed-time.ts';
-import { readTree } from '#src/config/xml/tree.ts';
-import type { Millis } from '#src/host/ports.ts';
-import type { MonitorResult, Operation } from '../agent.ts';
+import { durationText } from '#src/base/elapsed-time.ts';
+import type { Millis } from '#src/base/ports.ts';
+import { readTree } from '#src/base/xml/tree.ts';
+import type { MonitorResult, Operation } from '#src/config/agent.ts';
 import { mayBeFrozen } from './backup.ts';
 import { busyWith } from './busy.ts';
 import { kindOf } from './domain-state.ts';

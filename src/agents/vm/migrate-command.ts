@@ -1,5 +1,5 @@
 /** Builds the arguments for `virsh migrate` and the routes to the target. */
-import type { MigrationTarget } from '../agent.ts';
+import type { MigrationTarget } from '#src/config/agent.ts';
 import type { Driver } from './driver.ts';
 import type { MigrationSettings } from './settings.ts';
 

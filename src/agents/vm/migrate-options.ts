@@ -2,7 +2,7 @@
  * rgmanager's `migrate_options`, which held extra options for `virsh migrate`. Picket honors the options that it has an
  * attribute for or always sets. All other options are reported and not passed to virsh.
  */
-import type { AttributeFinding } from '../agent.ts';
+import type { AttributeFinding } from '#src/config/agent.ts';
 import { doubtful, wrong } from '../mapped/attribute-kinds.ts';
 
 type Options = ReadonlySet<string>;

@@ -6,14 +6,13 @@
  * complete guest. The guest therefore arrives paused, and is resumed only after the source is proven to be
  * destroyed by this migration. switchover.ts has the earliest such proof, and handover-guard.ts needs no daemon.
  */
-
 import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
+import { type Millis, waitAtMost } from '#src/base/ports.ts';
+import type { MigrationTarget, Operation, OperationResult } from '#src/config/agent.ts';
 import { LONGEST_MIGRATION_MS } from '#src/config/services/migration-limits.ts';
-import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import { isAbsent } from '#src/libvirt/refusal.ts';
 import { callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
 import { isUnreached, migrationText } from '#src/libvirt/virsh-errors.ts';
-import type { MigrationTarget, Operation, OperationResult } from '../agent.ts';
 import { distrustBitmaps, endBackup } from './backup.ts';
 import { busyWith } from './busy.ts';
 import { cpuObjection } from './cpu-check.ts';

@@ -1,8 +1,8 @@
 /** Runs `virsh migrate`. Reports progress, switches to post-copy, and aborts a job that is canceled, late or stalled. */
-import { durationText } from '#src/config/elapsed-time.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
+import { durationText } from '#src/base/elapsed-time.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
+import type { MigrationProgress } from '#src/config/agent.ts';
 import { type Answer, callVirsh } from '#src/libvirt/virsh.ts';
-import type { MigrationProgress } from '../agent.ts';
 import type { BandwidthShare, ShareBandwidth } from './bandwidth.ts';
 import { endMigration, isInPostCopy, type MigrationEnd, uncancelled } from './end-migration.ts';
 import type { Guest } from './guest.ts';

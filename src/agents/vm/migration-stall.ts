@@ -1,6 +1,6 @@
 /** Decides from libvirt's job statistics whether a migration has stopped making progress. */
-import { durationText } from '#src/config/elapsed-time.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { durationText } from '#src/base/elapsed-time.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { JobInfo } from '#src/libvirt/readings.ts';
 
 /** The target allocates the guest's memory before the transfer, and completes the migration afterward. */

@@ -1,9 +1,9 @@
 /** Monitors a guest through libvirt. Depth 10 also checks QEMU, the status program and the guest agent. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
+import type { MonitorResult } from '#src/config/agent.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { isJobLockTimeout } from '#src/libvirt/refusal.ts';
 import { xenDomain } from '#src/libvirt/xl.ts';
-import type { MonitorResult } from '../agent.ts';
 import { findArrival } from './arrival.ts';
 import { mayBeFrozen } from './backup.ts';
 import { busyWith } from './busy.ts';

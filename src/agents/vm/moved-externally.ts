@@ -2,7 +2,7 @@
  * Detects guests that were migrated away manually. Such a guest is off here but runs on another host, possibly outside
  * the cluster, so reporting it as stopped would start a second copy. The state lasts until the next start or reboot.
  */
-import type { MonitorResult, Operation } from '#src/agents/agent.ts';
+import type { MonitorResult, Operation } from '#src/config/agent.ts';
 import { instanceName } from '../instance.ts';
 import { kindOf } from './domain-state.ts';
 import type { Observation } from './guest.ts';

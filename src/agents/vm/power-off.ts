@@ -3,8 +3,8 @@
  * because QEMU reports a shutdown after a SIGTERM too. Only the lifecycle event shows that the guest initiated it.
  * After a failed disable, the initiator is irrelevant.
  */
-import { readTree, textAt } from '#src/config/xml/tree.ts';
-import type { MonitorResult } from '../agent.ts';
+import { readTree, textAt } from '#src/base/xml/tree.ts';
+import type { MonitorResult } from '#src/config/agent.ts';
 import { callSystemctl } from '../systemctl.ts';
 import { kindOf } from './domain-state.ts';
 import type { Guest } from './guest.ts';

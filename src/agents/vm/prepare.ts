@@ -1,8 +1,7 @@
 /** Verifies that a migration's target can receive the guest, before the guest is touched. */
-
-import type { Operation, OperationResult } from '#src/agents/agent.ts';
 import { failed } from '#src/agents/outcome-messages.ts';
-import { type Files, type Millis, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Files, type Millis, readTextOrEmpty } from '#src/base/ports.ts';
+import type { Operation, OperationResult } from '#src/config/agent.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { xenMemory } from '#src/libvirt/xl.ts';
 import { findDefinition } from './definition.ts';

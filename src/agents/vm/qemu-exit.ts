@@ -1,5 +1,5 @@
 /** Detects that a guest's QEMU has stopped executing, while the kernel may still be freeing its memory. */
-import { type Files, type ProcessId, readText, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Files, type ProcessId, readText, readTextOrEmpty } from '#src/base/ports.ts';
 import { parseRecord } from '../process-record.ts';
 
 type Proc = Pick<Files, 'read' | 'list'>;

@@ -1,6 +1,6 @@
 /** Finds a guest's QEMU process in /proc, for use when libvirt does not respond. */
-import { type Files, readText, readTextOrEmpty } from '#src/host/ports.ts';
-import { createSharedRuns } from '#src/host/queue.ts';
+import { type Files, readText, readTextOrEmpty } from '#src/base/ports.ts';
+import { createSharedRuns } from '#src/base/queue.ts';
 
 export type QemuTrace =
   | { readonly kind: 'lives'; readonly pid: number }

@@ -3,9 +3,8 @@
  * matches the disk only as it was at that moment, so it must exist only between a stop and the next start. The guest
  * does not start unless the image can be moved out of the way.
  */
-
 import { agentEnvironment } from '#src/agents/environment.ts';
-import { type Files, HostError, type Millis, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Files, HostError, type Millis, readTextOrEmpty } from '#src/base/ports.ts';
 import { qemuLogPath } from '#src/libvirt/qemu-log.ts';
 import { QUERY_MS } from '#src/libvirt/virsh.ts';
 import { endBackup } from './backup.ts';

@@ -1,5 +1,5 @@
 /** Parses a guest's attributes. Parsing is lenient because the configuration has already been validated. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { QEMU_URI, XEN_URI } from '#src/libvirt/host-uri.ts';
 import { durationOf } from '../attributes.ts';
 import { isOn } from '../mapped/attribute-kinds.ts';

@@ -1,14 +1,13 @@
 /** Starts a guest. The start succeeds only once libvirt reports the guest as running. */
-
 import { agentEnvironment } from '#src/agents/environment.ts';
 import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
+import type { Operation, OperationResult } from '#src/config/agent.ts';
 import { diskUsesAtBoot } from '#src/libvirt/disk-uses.ts';
 import { lockKindOf } from '#src/libvirt/image-locks.ts';
 import { withQemuOutput } from '#src/libvirt/qemu-log.ts';
 import { isActive, isOtherCpu } from '#src/libvirt/refusal.ts';
 import { type LockConflict, lockConflict } from '#src/libvirt/virsh-errors.ts';
-import type { Operation, OperationResult } from '../agent.ts';
 import { announceGuest } from './announce.ts';
 import { defineGuest, relaxCpu } from './definition.ts';
 import { judgeState, kindOf, stateText } from './domain-state.ts';

@@ -1,8 +1,7 @@
 /** rgmanager's `status_program`: a custom health check for the workload inside a guest. */
-
 import { explainOutcome, healthOf } from '#src/agents/outcome-messages.ts';
-import type { Millis } from '#src/host/ports.ts';
-import type { MonitorResult, Operation } from '../agent.ts';
+import type { Millis } from '#src/base/ports.ts';
+import type { MonitorResult, Operation } from '#src/config/agent.ts';
 import { agentEnvironment } from '../environment.ts';
 
 export async function runStatusProgram(

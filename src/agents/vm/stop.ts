@@ -2,11 +2,10 @@
  * Shuts a guest down with its power button. If that fails, a graceful stop leaves it running, and any other stop destroys
  * it. Succeeds only once libvirt reports it as off.
  */
-
-import type { Operation, OperationResult } from '#src/agents/agent.ts';
 import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
-import { durationText } from '#src/config/elapsed-time.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { durationText } from '#src/base/elapsed-time.ts';
+import type { Millis } from '#src/base/ports.ts';
+import type { Operation, OperationResult } from '#src/config/agent.ts';
 import { isAbsent, isJobLockTimeout, isOff } from '#src/libvirt/refusal.ts';
 import { cancelBackup } from './backup.ts';
 import { busyWith } from './busy.ts';

@@ -3,7 +3,7 @@
  * or another tool such as `xl create` started the guest. A guest wrongly reported as stopped would be started
  * elsewhere.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { xenDomain } from '#src/libvirt/xl.ts';
 import type { Guest } from './guest.ts';

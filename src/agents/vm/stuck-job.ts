@@ -2,7 +2,7 @@
  * Clears a stuck libvirt job. If the source of a migration dies, the Xen driver keeps the incomplete copy and its job
  * until libvirt is restarted or the guest is redefined.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { QUERY_MS } from '#src/libvirt/virsh.ts';
 import { runXl } from '#src/libvirt/xl.ts';
 import { kindOf } from './domain-state.ts';

@@ -28,7 +28,7 @@
  * - Xen has no such process, and a cluster in which the source must resume the target has no use for the proof. There,
  *   and whenever a part of the proof is missing, the guest stays paused until a probe or handover-guard.ts finds the handover.
  */
-import { type Cancel, type Files, type Millis, pause, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Cancel, type Files, type Millis, pause, readTextOrEmpty } from '#src/base/ports.ts';
 import { LIFECYCLE, subscribe } from '#src/libvirt/domain-events.ts';
 import { qemuLogPath } from '#src/libvirt/qemu-log.ts';
 import type { Guest } from './guest.ts';

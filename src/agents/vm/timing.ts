@@ -2,8 +2,8 @@
  * The default timeouts of a guest, which grow with its memory. The size comes from the `memory` attribute, which the
  * node replaces with its last measurement (cluster/guests/lifecycle.ts), so nothing here waits for libvirt.
  */
-import type { AgentTiming, Operation } from '#src/agents/agent.ts';
-import { type Millis, waitAtMost } from '#src/host/ports.ts';
+import { type Millis, waitAtMost } from '#src/base/ports.ts';
+import type { AgentTiming, Operation } from '#src/config/agent.ts';
 import { type GuestSettings, guestSettings, SHUTDOWN_TIMEOUT_MS } from './settings.ts';
 
 /** Time allowed for destroying a guest. libvirt waits 10 s for a hung QEMU and then kills it. */

@@ -1,8 +1,7 @@
 /** The `vm` type: a libvirt guest, controlled with virsh. */
-
-import type { Agent, GuestAction, Operation, OperationResult } from '#src/agents/agent.ts';
 import { catchHostError, failed } from '#src/agents/outcome-messages.ts';
-import type { Cancel } from '#src/host/ports.ts';
+import type { Cancel } from '#src/base/ports.ts';
+import type { Agent, GuestAction, Operation, OperationResult } from '#src/config/agent.ts';
 import { createEventListener, type EventListener, type Listener } from '#src/libvirt/event-listener.ts';
 import { isAbsent, isOff } from '#src/libvirt/refusal.ts';
 import { announceGuest } from './announce.ts';

@@ -1,5 +1,5 @@
 /** Represents metrics as data, and renders them in the Prometheus exposition format, version 0.0.4. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { type LabelOf, METRICS, type MetricName } from './catalog.ts';
 
 export const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';

@@ -1,9 +1,8 @@
 /** Operator commands and their results. The `...Fields` constants define the request fields used in operations.ts. */
-
 import * as v from 'valibot';
+import type { Millis } from '#src/base/ports.ts';
 import { AREAS } from '#src/conditions/types.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { ResultCode } from './result-code.ts';
 import {
   duration,

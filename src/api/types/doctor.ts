@@ -1,10 +1,10 @@
 /**
  * What `picket doctor` receives from the daemons. Fields are only added, because members may run different versions.
  */
+import { BLOCKED, type DrbdProblem, type DrbdResource } from '#src/base/ports.ts';
 import { AREAS } from '#src/conditions/types.ts';
-import { BLOCKED, type DrbdProblem, type DrbdResource } from '#src/host/ports.ts';
-import { type HostFacts, PORT_PURPOSES } from '#src/preflight/host-facts.ts';
 import { configProblem } from './commands.ts';
+import { type HostFacts, PORT_PURPOSES } from './host-facts.ts';
 import {
   duration,
   flag,

@@ -1,8 +1,7 @@
 /** Operator commands for guests, and their results. */
-
 import * as v from 'valibot';
-import type { GuestFinding, GuestReport as Report } from '#src/preflight/guests/guest-types.ts';
 import { ConfigNodeCheck, nodeName, result } from './commands.ts';
+import type { GuestFinding, GuestReport as Report } from './guest-checks.ts';
 import { ResultCode } from './result-code.ts';
 import {
   described,

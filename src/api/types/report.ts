@@ -1,5 +1,5 @@
 /** How a node's part of `picket report` reaches the requesting node: it is collected once, then fetched in pieces. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { type Infer, integer, object, text, union } from './schema.ts';
 
 /** Wall-clock ms. */

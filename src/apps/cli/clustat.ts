@@ -1,11 +1,10 @@
 /** `clustat` with its options, tables, XML and exit codes. */
-
 import { createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
+import { pause } from '#src/base/ports.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { noSuchService, serviceId } from '#src/config/services/no-service.ts';
 import { createClock } from '#src/host/clock.ts';
-import { pause } from '#src/host/ports.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { clustatText } from './rgmanager/clustat-text.ts';
 import { type ClustatView, clustatView, memberExit, serviceExit } from './rgmanager/clustat-view.ts';

@@ -1,10 +1,9 @@
 /** `clusvcadm` with rgmanager's options, output and exit codes, so that existing scripts keep working. */
-
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { oneLine } from '#src/config/safe-text.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { matchNode, type Request, readRequest } from './rgmanager/clusvcadm-request.ts';
 import { resultText } from './rgmanager/result-texts.ts';

@@ -5,8 +5,8 @@
  */
 import { parseArgs } from 'node:util';
 import { createControlClient } from '#src/api/client.ts';
+import { type Clock, errorMessage, pause } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
-import { type Clock, errorMessage, pause } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { type Cluster, prepareCluster } from './demo/cluster.ts';
 import { DEMO_CLUSTER, NODES, SERVICES } from './demo/demo-cluster.ts';

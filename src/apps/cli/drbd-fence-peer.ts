@@ -3,14 +3,13 @@
  * `outdated` and exits with 0. Otherwise it exits with 1. The wrapper in bin/ converts that to DRBD's exit codes. This program
  * does not use them directly, because Node.js itself can exit with 4, 5 or 7 when it crashes, and DRBD would act on that.
  */
-
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { DrbdFencePeerCommand } from '#src/api/types/commands.ts';
-import { oneLine } from '#src/config/safe-text.ts';
+import { pause } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
-import { pause } from '#src/host/ports.ts';
 import { drbdCall } from './drbd/environment.ts';
 import { CliError, run } from './shared/run.ts';
 import { socketPath } from './shared/socket-path.ts';

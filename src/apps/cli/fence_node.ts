@@ -1,10 +1,9 @@
 /** `fence_node`: fences a node through picketd, with fenced's output and exit codes. */
-
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { ClusterEvent, NodeHealth } from '#src/api/types/status.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { findNode } from '#src/config/node-names.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { getopt } from './rgmanager/getopt.ts';
 import { detailedStatus } from './shared/detailed-status.ts';

@@ -1,14 +1,13 @@
 /** The hidden commands with which libvirt's hook asks whether a guest may start. */
-
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { GuestVerdict } from '#src/api/types/guest-commands.ts';
-import { oneLine } from '#src/config/safe-text.ts';
-import { readTree, textAt } from '#src/config/xml/tree.ts';
+import { pause, readTextOrEmpty } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
+import { readTree, textAt } from '#src/base/xml/tree.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
-import { pause, readTextOrEmpty } from '#src/host/ports.ts';
 import { outputOf } from '#src/host/text-tools.ts';
 import { type DiskUse, diskUsesAtBoot, guestDiskUses } from '#src/libvirt/disk-uses.ts';
 import { type DiskUser, findConflicts, refusalText, sourcesOf } from '#src/preflight/disks/conflicts.ts';

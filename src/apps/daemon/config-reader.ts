@@ -4,12 +4,12 @@
  */
 import { createContext, Script } from 'node:vm';
 import { Worker } from 'node:worker_threads';
+import { errorMessage, type Millis, pause } from '#src/base/ports.ts';
+import { createKeyedQueue } from '#src/base/queue.ts';
 import type { ReadFile } from '#src/cluster/base/configuration.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorCode } from '#src/host/host-error.ts';
 import { programFile } from '#src/host/installation.ts';
-import { errorMessage, type Millis, pause } from '#src/host/ports.ts';
-import { createKeyedQueue } from '#src/host/queue.ts';
 import { joinSlices, type Slices } from '#src/host/sliced-copy.ts';
 import { type ForHost, type HostText, questionsFor } from './host-text.ts';
 import { type ConfigText, readConfig } from './read-config.ts';

@@ -1,12 +1,11 @@
 /** The daemon's configuration sources: cluster.xml, the last active version, and the stored history. */
-
 import { chmod } from 'node:fs/promises';
+import { type Files, HostError, type Log } from '#src/base/ports.ts';
+import { decodeText } from '#src/base/xml/decode.ts';
+import { withVersion } from '#src/base/xml/edit.ts';
 import { type ConfigStore, createConfigStore } from '#src/cluster/base/config-store.ts';
 import type { Configuration, ConfigurationSource, ReadFile } from '#src/cluster/base/configuration.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
-import { decodeText } from '#src/config/xml/decode.ts';
-import { withVersion } from '#src/config/xml/edit.ts';
-import { type Files, HostError, type Log } from '#src/host/ports.ts';
 import { toLedger } from '#src/membership/ledger.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
 import { checksum } from '#src/wire/checksum.ts';

@@ -3,7 +3,7 @@
  * picket.service adds the crashes that the daemon cannot record itself.
  */
 import { appendFileSync } from 'node:fs';
-import type { Host, Millis } from '#src/host/ports.ts';
+import type { Host, Millis } from '#src/base/ports.ts';
 
 const REPEATED = 3;
 const WITHIN_MS: Millis = 10 * 60_000;

@@ -1,13 +1,13 @@
 /** Runs the host checks in the daemon, on request and periodically. */
 import { agents } from '#src/agents/registry.ts';
+import type { Host } from '#src/base/ports.ts';
+import { mapInSlices } from '#src/base/time-slices.ts';
 import type { HostCheck } from '#src/cluster/base/configuration.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { HOST_CHECK_MS } from '#src/cluster/config/host-check.ts';
 import type { ClusterConfig, ConfigProblem } from '#src/config/model.ts';
 import { createProblems } from '#src/config/reading/problems.ts';
 import { exposure } from '#src/config/secrets/secrets.ts';
-import type { Host } from '#src/host/ports.ts';
-import { mapInSlices } from '#src/host/time-slices.ts';
 import type { AskPorts } from '#src/preflight/ask-host.ts';
 import { checkHost, selectRequirements, withArea } from '#src/preflight/check-host.ts';
 import { serviceRequirements } from '#src/preflight/collect-requirements.ts';

@@ -1,6 +1,6 @@
 /** The setting for metrics over TCP: `[ADDRESS:]PORT`. */
 import { isIP } from 'node:net';
-import type { Address } from '#src/host/ports.ts';
+import type { Address } from '#src/base/ports.ts';
 
 const LOOPBACK = '127.0.0.1';
 

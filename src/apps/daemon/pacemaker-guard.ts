@@ -1,8 +1,8 @@
 /** After a migration, keeps Picket and Pacemaker from running together, because both would start the same services. */
 import { dirname, join } from 'node:path';
-import { REPLACES_PACEMAKER } from '#src/config/import/pacemaker/marker.ts';
-import type { Commands, Files } from '#src/host/ports.ts';
-import { USUAL_PATH } from '#src/host/usual-path.ts';
+import type { Commands, Files } from '#src/base/ports.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
+import { REPLACES_PACEMAKER } from '#src/config/pacemaker-marker.ts';
 import type { DaemonOptions } from './options.ts';
 import { SettingsError } from './settings.ts';
 

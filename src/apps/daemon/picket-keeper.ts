@@ -2,8 +2,8 @@
 import { runLeaseKeeper } from '#src/cluster/quorum/lease-keeper.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
-import { openKeptLease } from '#src/host/keeper-process.ts';
 import { createRandom } from '#src/host/random.ts';
+import { openKeptLease } from '#src/host/watchdog/keeper-process.ts';
 
 const clock = createClock();
 const lease = openKeptLease(process.argv.at(-1) ?? '', clock);

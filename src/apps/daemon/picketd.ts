@@ -1,9 +1,8 @@
 /** picketd: parses the command line, runs the daemon in the foreground, and handles signals. */
-
 import { flushCompileCache } from 'node:module';
-import { escapeControls } from '#src/config/safe-text.ts';
+import { HostError } from '#src/base/ports.ts';
+import { escapeControls } from '#src/base/safe-text.ts';
 import { flushLogs } from '#src/host/log-sink.ts';
-import { HostError } from '#src/host/ports.ts';
 import { createHost } from '#src/host/real-host.ts';
 import { inExclusiveTurn } from '#src/host/spawn-turns.ts';
 import { LaterFormatError } from '#src/wire/stored.ts';

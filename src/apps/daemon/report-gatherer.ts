@@ -3,9 +3,9 @@
  * /run/picket, because the disk that holds /var/lib/picket may be the cause of the problem.
  */
 import type { GatherReport } from '#src/api/types/report.ts';
+import { type Host, HostError, type Millis } from '#src/base/ports.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
 import { commandFile } from '#src/host/installation.ts';
-import { type Host, HostError, type Millis } from '#src/host/ports.ts';
-import { USUAL_PATH } from '#src/host/usual-path.ts';
 import type { DaemonOptions } from './options.ts';
 
 /** Longer than the report process's own time limit. */

@@ -1,8 +1,8 @@
 /** Reads the key file, and determines which node in cluster.xml this host is. */
+import type { Files } from '#src/base/ports.ts';
 import { type KeyProblem, loadKey } from '#src/config/key-file.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { findNode, nodeOfHost } from '#src/config/node-names.ts';
-import type { Files } from '#src/host/ports.ts';
 import { type ClusterKeys, deriveKeys } from '#src/wire/keys.ts';
 
 /** A problem that an operator must fix. The lines describe it. */

@@ -3,7 +3,7 @@
  * about 4 MiB of garbage. The main thread is left to V8, because a full collection pauses the heartbeats.
  */
 import { getHeapStatistics } from 'node:v8';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 
 const INTERVAL: Millis = 15_000;
 const GROWTH_BYTES = 2 * 1024 * 1024;

@@ -3,8 +3,8 @@
  * its program, which takes long on a stalled disk or under memory pressure. Heartbeats must continue during that time.
  */
 import { Worker } from 'node:worker_threads';
+import { HostError, type ProcessId } from '#src/base/ports.ts';
 import { programFile } from '#src/host/installation.ts';
-import { HostError, type ProcessId } from '#src/host/ports.ts';
 import { type Exit, MissingProgramError, type Spawn, type SpawnSpec } from '#src/host/spawn.ts';
 
 /** Without `stdout`, the output is reported line by line. */

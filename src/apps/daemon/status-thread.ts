@@ -6,8 +6,8 @@
 import { Worker } from 'node:worker_threads';
 import type { ReadControl } from '#src/api/operations.ts';
 import { answerRemote } from '#src/api/remote-control.ts';
+import { type Address, type Clock, HostError, type Log, pause, waitAtMost } from '#src/base/ports.ts';
 import { programFile } from '#src/host/installation.ts';
-import { type Address, type Clock, HostError, type Log, pause, waitAtMost } from '#src/host/ports.ts';
 import { channelOf } from '#src/host/thread-channel.ts';
 
 export interface StatusThread {

@@ -1,5 +1,5 @@
 /** Feeds systemd's watchdog (WatchdogSec), which keeps running while the daemon re-executes itself. */
-import { afterPeriod, type Clock, type Millis, type Notify } from '#src/host/ports.ts';
+import { afterPeriod, type Clock, type Millis, type Notify } from '#src/base/ports.ts';
 
 /** Together with WatchdogSec, this equals TimeoutStartSec in picket.service, which limits every other start. */
 const START_MS: Millis = 60_000;

@@ -1,6 +1,6 @@
 /** Asks systemd whether it is stopping or restarting this daemon. During a restart, the services keep running. */
-import type { Commands, Millis } from '#src/host/ports.ts';
-import { USUAL_PATH } from '#src/host/usual-path.ts';
+import type { Commands, Millis } from '#src/base/ports.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
 
 /**
  * The query timeout. Without a response, a running daemon leaves the cluster and stops its services, as for any other

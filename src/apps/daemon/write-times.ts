@@ -1,6 +1,6 @@
 /** Measures the latency of durable writes, because every cluster decision waits for one. */
-import type { Clock, Files, Millis } from '#src/host/ports.ts';
-import type { SlowWrite } from '#src/preflight/host-facts.ts';
+import type { SlowWrite } from '#src/api/types/host-facts.ts';
+import type { Clock, Files, Millis } from '#src/base/ports.ts';
 
 export interface TimedFiles {
   /** A wrapper that measures durable writes. */

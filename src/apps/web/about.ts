@@ -1,16 +1,15 @@
 /**
  * The page of a service or node: the output of `picket why`, the eligible nodes, and the available actions.
  */
-
 import { viewerCommand } from '#src/agents/vm/viewer-command.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { isUnavailable } from '#src/api/client-error.ts';
 import type { Explanation, NodeStatus, ServiceStatus, StatusDocument, Why } from '#src/api/types/status.ts';
+import { mapTexts, oneLine } from '#src/base/safe-text.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
 import { clockTime, since } from '#src/conditions/times.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { mapTexts, oneLine } from '#src/config/safe-text.ts';
 import { createFiles } from '#src/host/files.ts';
 import { hostUri } from '#src/libvirt/host-uri.ts';
 import type { AboutView, ChoiceView } from '#src/views/web/model.ts';

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { WebLink } from '#src/api/types/web-links.ts';
-import type { Host, Millis } from '#src/host/ports.ts';
+import type { Host, Millis } from '#src/base/ports.ts';
 
 /** `look` is read-only access. `command` also allows running commands. */
 export type Right = WebLink['right'];

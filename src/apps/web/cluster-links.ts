@@ -6,7 +6,7 @@ import { type ControlClient, TOO_OLD } from '#src/api/client.ts';
 import { ControlError, isUnavailable } from '#src/api/client-error.ts';
 import { type Problem, problem } from '#src/api/problem.ts';
 import type { ClusterLinks } from '#src/api/types/web-links.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import { hashOf, type Pass } from './access.ts';
 
 export type Verdict =

@@ -2,15 +2,14 @@
  * Keeps what the page shows in addition to the status: the active cluster.xml, the DRBD state of all members, and the
  * devices of guests. These queries wait for other nodes, so the status never waits for them.
  */
-
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { activeConfig } from '#src/apps/cli/shared/active-config.ts';
+import type { Clock, Millis } from '#src/base/ports.ts';
+import { mapTexts, oneLine } from '#src/base/safe-text.ts';
 import { memoryText } from '#src/conditions/format.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import { mapTexts, oneLine } from '#src/config/safe-text.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
 import type { GuestDisksView, GuestView } from '#src/views/web/model.ts';
 import type { Details } from '#src/views/web/page-view.ts';
 import { drbdResourcesOf } from '#src/views/web/storage.ts';

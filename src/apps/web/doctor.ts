@@ -1,11 +1,10 @@
 /** `picket doctor` for the page. The checks put load on every node, so they run only on request. */
-
 import type { ControlClient } from '#src/api/client.ts';
 import { examine } from '#src/apps/cli/doctor/command.ts';
+import type { Clock } from '#src/base/ports.ts';
+import { mapTexts, oneLine } from '#src/base/safe-text.ts';
+import { withoutOutput } from '#src/base/secrets/quoted-output.ts';
 import { clockTime, since as sinceText } from '#src/conditions/times.ts';
-import { mapTexts, oneLine } from '#src/config/safe-text.ts';
-import { withoutOutput } from '#src/config/secrets/quoted-output.ts';
-import type { Clock } from '#src/host/ports.ts';
 import type { DoctorView } from '#src/views/web/model.ts';
 import { commandOf } from '#src/views/web/rich-text.ts';
 

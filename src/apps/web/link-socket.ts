@@ -11,7 +11,7 @@ import { ProblemError, problem } from '#src/api/problem.ts';
 import { onlyFields, textField } from '#src/api/request.ts';
 import type { SocketFiles } from '#src/api/server.ts';
 import type { Link, LinkRequest } from '#src/api/web-links.ts';
-import { type Host, HostError, type Millis } from '#src/host/ports.ts';
+import { type Host, HostError, type Millis } from '#src/base/ports.ts';
 import { type Access, newToken, type Pass } from './access.ts';
 import { recordActivity } from './record-activity.ts';
 

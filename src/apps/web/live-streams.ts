@@ -1,6 +1,6 @@
 /** The connected browsers. Each receives the full page state when it connects, and again after every change. */
 import type { ServerResponse } from 'node:http';
-import type { Clock, Millis } from '#src/host/ports.ts';
+import type { Clock, Millis } from '#src/base/ports.ts';
 import type { Live } from '#src/views/web/model.ts';
 import { richTextOf } from '#src/views/web/rich-text.ts';
 import type { Verdict } from './cluster-links.ts';

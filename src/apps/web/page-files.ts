@@ -1,6 +1,6 @@
 /** The page's static files, which are loaded once. */
 import { createHash } from 'node:crypto';
-import type { Files } from '#src/host/ports.ts';
+import type { Files } from '#src/base/ports.ts';
 
 export interface PageFile {
   readonly type: string;

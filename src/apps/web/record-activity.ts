@@ -2,8 +2,8 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { LinkActivity } from '#src/api/types/web-links.ts';
-import { shortened } from '#src/config/safe-text.ts';
-import type { Log } from '#src/host/ports.ts';
+import type { Log } from '#src/base/ports.ts';
+import { shortened } from '#src/base/safe-text.ts';
 import type { Pass } from './access.ts';
 
 /** A stopped or older picketd must not prevent access, so the activity is also written to picket-web's log. */

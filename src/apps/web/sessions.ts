@@ -1,7 +1,7 @@
 /** Identifies the link of a browser. A session is a cookie that holds the link's token, so no server has session state. */
 import type { IncomingHttpHeaders } from 'node:http';
 import { ProblemError, problem } from '#src/api/problem.ts';
-import type { Clock } from '#src/host/ports.ts';
+import type { Clock } from '#src/base/ports.ts';
 import type { Access, Pass } from './access.ts';
 import { CLUSTER_COOKIE, type Verdict, type VerifyTokens } from './cluster-links.ts';
 import { cookiesOf, type Place } from './guard.ts';

@@ -3,12 +3,11 @@
  * event, and periodically otherwise. The daemon therefore has a single client regardless of the number of browsers, and
  * that client uses the status socket, which the heartbeat thread does not serve.
  */
-
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import { withCoordinatorsWaits } from '#src/apps/cli/status/coordinator-waits.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import type { Details } from '#src/views/web/page-view.ts';
 import type { DetailSource } from './details.ts';
 

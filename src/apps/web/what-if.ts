@@ -2,7 +2,6 @@
  * `picket simulate --all` for the web page: simulates every single failure with the active cluster.xml. The simulation
  * runs in a separate process so that the page stays responsive.
  */
-
 import type { ControlClient } from '#src/api/client.ts';
 import { ProblemError, problem } from '#src/api/problem.ts';
 import { configText } from '#src/apps/cli/shared/active-config.ts';
@@ -11,9 +10,9 @@ import {
   everyFailureRows,
   everyFailureTitle,
 } from '#src/apps/cli/simulate/every-failure-text.ts';
-import { mapTexts, oneLine } from '#src/config/safe-text.ts';
-import { withoutOutput } from '#src/config/secrets/quoted-output.ts';
-import type { Commands, Millis } from '#src/host/ports.ts';
+import type { Commands, Millis } from '#src/base/ports.ts';
+import { mapTexts, oneLine } from '#src/base/safe-text.ts';
+import { withoutOutput } from '#src/base/secrets/quoted-output.ts';
 import type { WhatIfView } from '#src/views/web/model.ts';
 import { TONES, tableOf } from '#src/views/web/tones.ts';
 import { once } from './doctor.ts';

@@ -1,5 +1,5 @@
 /** State that a daemon passes to its successor within one boot: files in the run directory, tagged with the boot ID. */
-import type { Files, Log } from '#src/host/ports.ts';
+import type { Files, Log } from '#src/base/ports.ts';
 
 export interface BootNotes<T extends { readonly boot: string }> {
   /** Resolves with undefined if no daemon has written a note during this boot. Never rejects. */

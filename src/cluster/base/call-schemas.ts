@@ -1,8 +1,8 @@
 /** The arguments and replies of the calls in calls.ts. Members may run different versions, so new fields are optional. */
-
 import * as v from 'valibot';
 import { diskFields } from '#src/api/types/doctor.ts';
 import { finding } from '#src/api/types/guest-commands.ts';
+import { PORT_PURPOSES } from '#src/api/types/host-facts.ts';
 import { clientOperationFields } from '#src/api/types/in-progress.ts';
 import {
   flag,
@@ -20,8 +20,7 @@ import {
   union,
 } from '#src/api/types/schema.ts';
 import { steps } from '#src/api/types/step.ts';
-import { BLOCKED } from '#src/host/ports.ts';
-import { PORT_PURPOSES } from '#src/preflight/host-facts.ts';
+import { BLOCKED } from '#src/base/ports.ts';
 import { strict } from './validation.ts';
 
 const texts = list(text());

@@ -30,8 +30,8 @@ import {
 import { shutdownFields } from '#src/api/types/shutdown.ts';
 import { Explanation, StatusDocument } from '#src/api/types/status.ts';
 import * as web from '#src/api/types/web-links.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { LONGEST_MIGRATION_MS } from '#src/config/services/migration-limits.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Epoch, Member } from '#src/membership/types.ts';
 import { AlertReport } from './alert-report.ts';
 import { BackupRun, BackupUpdate } from './backup-update.ts';

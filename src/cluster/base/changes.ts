@@ -1,5 +1,5 @@
 /** Wakes up code that waits for a change in the ledger. */
-import type { Clock, Millis } from '#src/host/ports.ts';
+import type { Clock, Millis } from '#src/base/ports.ts';
 
 export interface Changes {
   /** Resolves at the next `wake`, or after `longest` ms, because the awaited condition may also depend on time. */

@@ -1,7 +1,6 @@
 /** Requests between the coordinator and the members of a view. Implemented in src/cluster/calls/transport.ts. */
-
 import type { CommandResult } from '#src/api/types/commands.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Member, NodeId, View } from '#src/membership/types.ts';
 import type { Operation } from '#src/wire/frame-types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';

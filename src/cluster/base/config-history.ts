@@ -2,8 +2,8 @@
  * config/history.json records who applied each cluster.xml version. The first release expects the file to be an array,
  * so the format version is stored in the first entry.
  */
-import { parseJson } from '#src/host/json.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { parseJson } from '#src/base/json.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Later } from '#src/wire/stored.ts';
 import { VERSION } from '#src/wire/version.ts';
 

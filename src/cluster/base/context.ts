@@ -1,6 +1,6 @@
 /** The dependencies that the components of a node share. Each component picks the ones that it needs. */
+import type { Clock, Log } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Clock, Log } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
 import type { ClusterRpc } from './cluster-rpc.ts';

@@ -2,9 +2,8 @@
  * The files that persist a node's events across daemon restarts: the current file PATH, the previous file PATH.1, and
  * PATH.failovers, which holds the failover events that were retained at the last rotation.
  */
-
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import { type Clock, type Files, type Millis, pause } from '#src/host/ports.ts';
+import { type Clock, type Files, type Millis, pause } from '#src/base/ports.ts';
 import { KEPT } from './event-history.ts';
 
 export const previousFile = (path: string): string => `${path}.1`;

@@ -1,9 +1,8 @@
 /** This node's recent events. They are kept in memory for the API, appended to a size-limited file, and logged. */
-
 import type { ClusterEvent } from '#src/api/types/status.ts';
+import { type Cancel, type Host, type Millis, waitAtMost } from '#src/base/ports.ts';
 import { EVENTS, type EventName, type EventScope } from '#src/conditions/events/catalog.ts';
 import type { DataField } from '#src/conditions/events/fields.ts';
-import { type Cancel, type Host, type Millis, waitAtMost } from '#src/host/ports.ts';
 import { failoverFile, previousFile, readEvents } from './event-files.ts';
 import { createEventHistory } from './event-history.ts';
 

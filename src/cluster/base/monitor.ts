@@ -1,6 +1,6 @@
 /** The life cycle of a node's background monitors. wiring/monitors.ts lists them. */
+import { afterPeriod, type Cancel, type Clock, type Millis } from '#src/base/ports.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { afterPeriod, type Cancel, type Clock, type Millis } from '#src/host/ports.ts';
 import type { PeerChange } from '#src/membership/detector.ts';
 
 export interface Monitor {

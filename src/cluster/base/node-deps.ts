@@ -1,15 +1,14 @@
 /** The dependencies that a node is created with. */
-
-import type { AgentRegistry, ManagedUnits } from '#src/agents/agent.ts';
+import type { HostFacts } from '#src/api/types/host-facts.ts';
+import type { Drbd, Host } from '#src/base/ports.ts';
+import type { AgentRegistry, ManagedUnits } from '#src/config/agent.ts';
 import type { KeyProblem } from '#src/config/key-file.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
-import type { Drbd, Host } from '#src/host/ports.ts';
 import type { GuestInterface } from '#src/libvirt/guest-interfaces.ts';
 import type { MembershipDeps } from '#src/membership/membership-types.ts';
 import type { Incarnation } from '#src/membership/types.ts';
-import type { HostFacts } from '#src/preflight/host-facts.ts';
 import type { ExtraChecks, RequirementsResult } from '#src/preflight/service-fitness.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';

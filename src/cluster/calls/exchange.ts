@@ -1,5 +1,8 @@
 /** Sends and answers the calls of base/calls.ts, and validates whatever arrives. */
 import { CommandResult } from '#src/api/types/commands.ts';
+import { parseJson, sameJson } from '#src/base/json.ts';
+import type { Millis } from '#src/base/ports.ts';
+import { createTurns } from '#src/base/time-slices.ts';
 import { CallError, UnavailableError } from '#src/cluster/base/call-error.ts';
 import {
   type ArgumentOf,
@@ -14,9 +17,6 @@ import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { NO_VIEW, result } from '#src/cluster/base/result.ts';
 import { conforms, invalidPath } from '#src/cluster/base/validation.ts';
-import { parseJson, sameJson } from '#src/host/json.ts';
-import type { Millis } from '#src/host/ports.ts';
-import { createTurns } from '#src/host/time-slices.ts';
 import { includesMember } from '#src/membership/epoch.ts';
 import type { Member } from '#src/membership/types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';

@@ -4,6 +4,7 @@
  */
 import { number, object, type Schema, text } from '#src/api/types/schema.ts';
 import { type MigrationProgressStatus, nodeMemory, progressFields } from '#src/api/types/status.ts';
+import { parseJson } from '#src/base/json.ts';
 import type { ReportRequest } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { invalidPath } from '#src/cluster/base/validation.ts';
@@ -23,7 +24,6 @@ import { FORCED_OFF_PREFIX } from '#src/cluster/services/forced-off-reports.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
 import { PROGRESS_PREFIX } from '#src/cluster/services/running-migrations.ts';
 import { STRAY_PREFIX } from '#src/cluster/services/stray-watch.ts';
-import { parseJson } from '#src/host/json.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { Reply } from '#src/wire/frames.ts';

@@ -1,11 +1,10 @@
 /** Transports requests, reports and operator commands between the coordinator and the members, including this node. */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { ClusterRpc, FenceOrder } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { reportEchoAge } from '#src/cluster/fencing/withheld-echoes.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { LONGEST_MIGRATION_MS } from '#src/config/services/migration-limits.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { sameEpoch, sameMember } from '#src/membership/epoch.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';

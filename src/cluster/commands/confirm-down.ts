@@ -1,6 +1,6 @@
 /** `picket confirm-down`: an operator confirms that a node is down. Any sign of life refuses the confirmation. */
-
 import type { CommandResult, ConfirmDownCommand } from '#src/api/types/commands.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
@@ -20,7 +20,6 @@ import { REPLACE_WITNESS, START_WITNESS } from '#src/conditions/remedies.ts';
 import { partnerOf } from '#src/config/membership/pair.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { readsOn } from '#src/fencing/power-state.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Acceptance } from '#src/membership/agreement.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';

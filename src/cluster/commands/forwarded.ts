@@ -1,9 +1,8 @@
 /** Tracks pending operator commands that this node forwarded to the coordinator, so that its status can show them. */
-
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
+import type { Clock, Millis } from '#src/base/ports.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
 import { commandText } from './queue.ts';
 
 export interface ForwardedCommands {

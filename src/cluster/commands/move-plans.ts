@@ -1,6 +1,7 @@
 /** Predicts `picket move` and `picket standby` on the coordinator, by running them on a copy of the services. */
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { MovePlan, MovePlanCommand, PlannedMove, PlannedStay } from '#src/api/types/move-plans.ts';
+import { pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
@@ -15,7 +16,6 @@ import {
 import { onlyCopyRefusal } from '#src/cluster/services/only-copies.ts';
 import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { serviceId } from '#src/config/services/no-service.ts';
-import { pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { stopWaves } from '#src/resources/rules/dependents.ts';
 import { explainTogether } from '#src/resources/rules/placement.ts';

@@ -4,8 +4,8 @@
  * Only the coordinator reports that a node is recorded as down, because operators rely on that report. Another member
  * may have the change on disk slightly before it is committed, and would report it too early.
  */
-
 import type { CommandResult, FenceCommand } from '#src/api/types/commands.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { FORWARD_MS } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { WhyFenced } from '#src/cluster/ledger/merge-view.ts';
@@ -18,7 +18,6 @@ import type { NodeConfig } from '#src/config/model.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import { readsOn } from '#src/fencing/power-state.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';

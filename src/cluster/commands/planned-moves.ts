@@ -2,11 +2,11 @@
  * Routes the plans of moves and the rebalance to the coordinator. Each plan is a call of its own, so that an older
  * coordinator refuses it instead of executing the command.
  */
-
-import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ClusterControl } from '#src/api/operations.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { MovePlan, RebalanceCommand } from '#src/api/types/move-plans.ts';
+import type { Millis } from '#src/base/ports.ts';
+import { mapInSlices } from '#src/base/time-slices.ts';
 import type { ArgumentOf } from '#src/cluster/base/calls.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
@@ -22,10 +22,9 @@ import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { readinessUnavailable, untestedMigration } from '#src/conditions/readiness.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { noSuchService, serviceId } from '#src/config/services/no-service.ts';
-import type { Millis } from '#src/host/ports.ts';
-import { mapInSlices } from '#src/host/time-slices.ts';
 import { nodesWithout } from '#src/membership/peer-view.ts';
 import { canMoveExternally } from '#src/resources/migratable.ts';
 import { hostWarnings, type PlanContext, planMove, planStandby } from './move-plans.ts';

@@ -3,14 +3,13 @@
  * identical to the last one shares its result. Stop and disable do not wait: they interrupt the running command and
  * cancel the queued ones.
  */
-
 import type { CommandResult, ServiceCommand, ServiceVerb } from '#src/api/types/commands.ts';
+import type { Clock, Millis } from '#src/base/ports.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { serviceId } from '#src/config/services/no-service.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
 export interface CommandQueueDeps {

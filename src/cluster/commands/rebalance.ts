@@ -4,13 +4,13 @@
  */
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { RebalanceCommand } from '#src/api/types/move-plans.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { by, firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { isMigrating } from '#src/resources/rules/migrating.ts';
 import { groupOf, whyAvoided, whyFixed } from '#src/resources/rules/optional-moves.ts';

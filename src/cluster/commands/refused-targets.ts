@@ -1,12 +1,12 @@
 /** Finds the nodes that would refuse a guest only after a move has stopped it. */
 import type { ServiceCommand } from '#src/api/types/commands.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { type DeviceObstacleDeps, deviceObstacles } from '#src/cluster/services/device-obstacles.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { serviceId } from '#src/config/services/no-service.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 /** The reason for each node. */

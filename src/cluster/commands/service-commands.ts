@@ -2,9 +2,10 @@
  * Executes service commands on the coordinator. Each command is passed to the service's state machine, and its outcome
  * is reported with clusvcadm's result codes. A command waits while its service is in transition.
  */
-
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
+import { durationText } from '#src/base/elapsed-time.ts';
+import type { Clock, Millis } from '#src/base/ports.ts';
 import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { copiesFound, needsCleanup, whyOf } from '#src/cluster/services/clean-up.ts';
@@ -13,10 +14,8 @@ import { findCopies } from '#src/cluster/services/copies.ts';
 import { advise, messageOf } from '#src/conditions/advise.ts';
 import { inState, mentions } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { durationText } from '#src/config/elapsed-time.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { noSuchService, serviceId } from '#src/config/services/no-service.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { afterLateShutdown, canceledStop } from '#src/resources/rules/canceled-move.ts';
 import { failureReason } from '#src/resources/rules/failed-starts.ts';

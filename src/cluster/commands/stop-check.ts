@@ -1,5 +1,6 @@
 /** Refuses a service command that would stop a guest for good, unless it is forced. */
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
@@ -11,7 +12,6 @@ import { guestsOf } from '#src/config/guests.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import { serviceId } from '#src/config/services/no-service.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { movingWith } from './refused-targets.ts';
 

@@ -3,10 +3,10 @@
  * all of them atomically. The coordinator also selects the first version of a cluster that has never had an active one,
  * and waits for members that are not using the active version yet.
  */
-
-import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ConfigNodeCheck, ConfigPushCommand, ConfigPushResult } from '#src/api/types/commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
+import { type Cancel, type Millis, pause } from '#src/base/ports.ts';
+import { MOST_ADDED_SERVICES, TOO_LONG_HINT, tooLong } from '#src/base/size.ts';
 import {
   type Configuration,
   type ConfigurationSource,
@@ -27,9 +27,8 @@ import type { Advice } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { inState } from '#src/conditions/format.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import { findService } from '#src/config/services/find.ts';
-import { MOST_ADDED_SERVICES, TOO_LONG_HINT, tooLong } from '#src/config/size.ts';
-import { type Cancel, type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 import { mayRunOn, newEntry } from '#src/resources/rules/service-record.ts';
 import { type FirstDeps, findFirst, takeNewFiles } from './first-version.ts';

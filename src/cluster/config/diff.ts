@@ -1,18 +1,17 @@
 /** `picket config diff`: computes the effect of pushing a file. */
-
-import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ConfigDiff, ConfigServiceDiff } from '#src/api/types/commands.ts';
+import { duration, took } from '#src/base/elapsed-time.ts';
+import { sameJson } from '#src/base/json.ts';
+import type { Clock } from '#src/base/ports.ts';
+import { startSlices } from '#src/base/time-slices.ts';
 import type { Configuration, ReadFile } from '#src/cluster/base/configuration.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import { targetsOf } from '#src/config/alerts.ts';
 import { backupChanges } from '#src/config/backup.ts';
 import type { ServiceDelta } from '#src/config/delta.ts';
-import { duration, took } from '#src/config/elapsed-time.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Clock } from '#src/host/ports.ts';
-import { startSlices } from '#src/host/time-slices.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { planChange } from './plan.ts';
 import { restartObjections } from './restart-parts.ts';

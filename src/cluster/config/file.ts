@@ -2,7 +2,8 @@
  * This node's cluster.xml file, as opposed to the active version. The file is read at daemon startup and on request.
  * The active version replaces an older file, which would otherwise be used after a start without a ledger.
  */
-
+import { HostError } from '#src/base/ports.ts';
+import { MASK } from '#src/base/secrets/secret-parts.ts';
 import type { ConfigName } from '#src/cluster/base/configuration.ts';
 import {
   type Configuration,
@@ -14,8 +15,6 @@ import {
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { MASK } from '#src/config/secrets/secret-parts.ts';
-import { HostError } from '#src/host/ports.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { nodeChanges, restartObjections } from './restart-parts.ts';
 

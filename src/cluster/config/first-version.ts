@@ -2,7 +2,7 @@
  * The coordinator's configuration work before the first service starts. A new cluster starts with the highest version
  * among its nodes. After a cold start, a newer file is applied if all members have the same one.
  */
-
+import { type Millis, pause } from '#src/base/ports.ts';
 import type { ConfigVersions } from '#src/cluster/base/call-schemas.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { ConfigName } from '#src/cluster/base/configuration.ts';
@@ -10,7 +10,6 @@ import { shortDigest } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type Advice, advise, joined } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import type { LocalConfig } from './local-config.ts';

@@ -1,19 +1,18 @@
 /** Checks a cluster.xml against the members' hosts. Each daemon inspects its own host and changes nothing. */
-
-import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ConfigNodeCheck, ConfigPushResult } from '#src/api/types/commands.ts';
+import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { TextToCheck } from '#src/cluster/base/configuration.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import { configDelta, type ServiceDelta } from '#src/config/delta.ts';
 import type { ClusterConfig, ConfigProblem, NodeConfig } from '#src/config/model.ts';
 import { findingLines } from '#src/config/reading/report.ts';
 import { findService } from '#src/config/services/find.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 export const HOST_CHECK_MS: Millis = 15_000;

@@ -3,7 +3,8 @@
  * the active one if it is missing. A member writes a version to disk before acknowledging it, and uses it only once the
  * ledger records it as active.
  */
-
+import { HostError, type Millis, pause } from '#src/base/ports.ts';
+import { MASK } from '#src/base/secrets/secret-parts.ts';
 import type { ConfigVersions } from '#src/cluster/base/call-schemas.ts';
 import {
   type Configuration,
@@ -17,8 +18,6 @@ import { type ConfigRecord, configRecord } from '#src/cluster/ledger/config-reco
 import { isReweighted } from '#src/config/membership/pair.ts';
 import { hasSpareWitness } from '#src/config/membership/quorum.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { MASK } from '#src/config/secrets/secret-parts.ts';
-import { HostError, type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { type ConfigFile, cannotUnmaskYet, createConfigFile, nameFor } from './file.ts';

@@ -1,6 +1,4 @@
 /** Plans the effects of a new cluster.xml: which services must be updated, and what currently prevents that. */
-
-import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ChangingService, ConfigRecord } from '#src/cluster/ledger/config-record.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -8,6 +6,7 @@ import { disableWhenClean, needsCleanup } from '#src/cluster/services/clean-up.t
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { inState } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import { configDelta, type ServiceDelta } from '#src/config/delta.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';

@@ -3,9 +3,9 @@
  * module detects changes to them that block a new version, and combines a version with the settings that a daemon
  * started with.
  */
+import { sameJson } from '#src/base/json.ts';
 import { upgradeFirst } from '#src/conditions/remedies.ts';
 import type { ClusterConfig, FenceMethod } from '#src/config/model.ts';
-import { sameJson } from '#src/host/json.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 /**

@@ -3,7 +3,8 @@
  * its removed or changed resources, and then starts its new resources as soon as no other service holds them. The
  * remaining work is recorded in the ledger, so the next coordinator can resume it.
  */
-
+import type { Cancel } from '#src/base/ports.ts';
+import { createSharedRuns } from '#src/base/queue.ts';
 import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
@@ -15,8 +16,6 @@ import {
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { findService } from '#src/config/services/find.ts';
-import type { Cancel } from '#src/host/ports.ts';
-import { createSharedRuns } from '#src/host/queue.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import type { LocalState, ServiceEntry } from '#src/resources/service-entry.ts';

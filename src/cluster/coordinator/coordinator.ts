@@ -1,6 +1,5 @@
 /** This node's duties as coordinator of one view: fence lost nodes, then run the services. Discarded with the view. */
-
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { Cancel } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ConfigCoordinator } from '#src/cluster/config/coordinator.ts';
 import { createRepairCheck } from '#src/cluster/coordinator/repairs.ts';
@@ -34,9 +33,9 @@ import type { Perform } from '#src/cluster/services/migration-runner.ts';
 import { watchOrphanedMigrations } from '#src/cluster/services/orphaned-migrations.ts';
 import { createReturns } from '#src/cluster/services/returns.ts';
 import { headStartOf } from '#src/cluster/services/start-batches.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { Cancel } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';

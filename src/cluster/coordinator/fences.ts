@@ -1,5 +1,5 @@
 /** Constructs the fencing of one view, with the delays and permissions that apply to the cluster. */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { currentFence } from '#src/cluster/fencing/being-fenced.ts';
@@ -15,7 +15,6 @@ import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import { partnerOf } from '#src/config/membership/pair.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import { heardAs } from '#src/membership/peer-machine.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';

@@ -2,13 +2,13 @@
  * Ends the delay after a failed start when the node stops reporting an obstacle to that service. Only the delay ends:
  * the start is placed and checked like any other, and a service whose stop has failed is not affected.
  */
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ClusterHealth } from '#src/cluster/health/cluster-health.ts';
 import type { ClusterPrerequisites } from '#src/cluster/health/cluster-prerequisites.ts';
 import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
 import { awaitsRetryOn, FAILURE_TIMEOUT } from '#src/resources/rules/failed-starts.ts';
 import type { ServiceController } from '../services/controller.ts';

@@ -2,9 +2,9 @@
  * Finds the networks that a host without a daemon has lost. That host cannot report them, so the loss is visible only if
  * a heartbeat link uses the same bridge as the guests, and the host still responds on another link.
  */
+import type { Kernel } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
-import type { Kernel } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
 

@@ -3,6 +3,7 @@
  * until a service is down or suspended, and the fence would restore that service. Sparing only delays a fence: the node
  * remains lost, and no service starts elsewhere.
  */
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { disklessDependent } from '#src/cluster/fencing/host-rank.ts';
 import type { ClusterPrerequisites } from '#src/cluster/health/cluster-prerequisites.ts';
@@ -14,7 +15,6 @@ import { peerGrace } from '#src/config/membership/peer-grace.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { mayRunOn as isAllowedOn } from '#src/config/services/may-run.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId, View } from '#src/membership/types.ts';

@@ -2,8 +2,8 @@
  * Refuses a start on a disk that has another user (S1). A start records its claim before it collects those of the other
  * members, so of two concurrent starts, at least one finds the other.
  */
-import type { Agent, AgentRegistry, Operation, OperationResult } from '#src/agents/agent.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
+import type { Agent, AgentRegistry, Operation, OperationResult } from '#src/config/agent.ts';
 import type { DiskUse } from '#src/libvirt/disk-uses.ts';
 import {
   type DiskConflict,

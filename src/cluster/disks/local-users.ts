@@ -1,7 +1,6 @@
 /** Tracks the users of disks on this host: the starts in progress, the started resources, and all guests in libvirt. */
-
+import type { Clock, Millis } from '#src/base/ports.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
 import { type DiskUse, guestDiskUses } from '#src/libvirt/disk-uses.ts';
 import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';

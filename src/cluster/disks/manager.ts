@@ -1,13 +1,13 @@
 /** Keeps each writable disk to one user (S1): when the configuration changes, at each start, and in libvirt's hook. */
-
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import { error, type GuestFinding } from '#src/api/types/guest-checks.ts';
 import type { GuestVerdict } from '#src/api/types/guest-commands.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { fencesItself } from '#src/cluster/ledger/watchdog-terms.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { type DiskUse, dataFileUses, guestDiskUses } from '#src/libvirt/disk-uses.ts';
 import { isStandIn, SCRATCH } from '#src/libvirt/stand-in-name.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
@@ -21,7 +21,6 @@ import {
   refusalText,
 } from '#src/preflight/disks/conflicts.ts';
 import { createDiskIdentities, type DiskIdentities } from '#src/preflight/disks/identity.ts';
-import { error, type GuestFinding } from '#src/preflight/guests/guest-types.ts';
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { admit, guardDisks } from './admission.ts';
 import { createLocalUsers } from './local-users.ts';

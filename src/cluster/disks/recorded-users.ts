@@ -1,11 +1,11 @@
 /** Derives the users of disks from cluster.xml, the guests' definitions and the ledger. */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import { readTree } from '#src/base/xml/tree.ts';
 import { guestRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { mayRunOn as isEligible } from '#src/config/services/may-run.ts';
-import { readTree } from '#src/config/xml/tree.ts';
 import { type DiskUse, guestDiskUses, writtenSources } from '#src/libvirt/disk-uses.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { type DiskUser, guestOf } from '#src/preflight/disks/conflicts.ts';

@@ -1,5 +1,4 @@
 /** Connects the watch of the guests' storage to the node: its disks, its ledger and its agents. */
-import type { Agent, AgentRegistry } from '#src/agents/agent.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Monitor } from '#src/cluster/base/monitor.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
@@ -9,6 +8,7 @@ import type { StorageFault } from '#src/cluster/ledger/health-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { storageWarnings } from '#src/cluster/ledger/storage-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
+import type { Agent, AgentRegistry } from '#src/config/agent.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { DiskUser } from '#src/preflight/disks/conflicts.ts';

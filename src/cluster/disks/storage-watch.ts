@@ -2,11 +2,11 @@
  * Reads from the storage of every guest that may run on this node, and tracks the storage that hangs or fails. The
  * faults become part of the node's health record (health/watch.ts).
  */
+import { sameJson } from '#src/base/json.ts';
+import type { Clock, Commands, Millis, ProcessId } from '#src/base/ports.ts';
 import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import type { StorageFault } from '#src/cluster/ledger/health-records.ts';
 import { spaceLevel } from '#src/conditions/low-space.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Clock, Commands, Millis, ProcessId } from '#src/host/ports.ts';
 import { type ReadResult, readStorage } from '#src/preflight/disks/storage-read.ts';
 import type { Storage } from '../../preflight/disks/storage-targets.ts';
 

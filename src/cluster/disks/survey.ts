@@ -1,6 +1,6 @@
 /** Collects the users of disks from all nodes, and compares their disks on this host. */
+import { type Millis, waitAtMost } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import {
   type DiskConflict,

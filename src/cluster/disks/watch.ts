@@ -1,4 +1,5 @@
 /** Reports the disk conflicts that no start could prevent, such as those from `virsh edit` and `virsh attach-disk`. */
+import { afterPeriod, type Cancel, type Millis } from '#src/base/ports.ts';
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -6,7 +7,6 @@ import { picket } from '#src/conditions/picket.ts';
 import { run, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { afterPeriod, type Cancel, type Millis } from '#src/host/ports.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import {
   conflictRemedy,

@@ -10,7 +10,7 @@ import {
   type Millis,
   readTextOrEmpty,
   waitAtMost,
-} from '#src/host/ports.ts';
+} from '#src/base/ports.ts';
 import { isClosing } from './decision.ts';
 
 const BLOCKED_MS: Millis = 300;

@@ -1,7 +1,7 @@
 /** Decides what a call of DRBD's fence-peer handler needs next, in view of the other open calls. */
+import type { DrbdResource } from '#src/base/ports.ts';
 import { canTakeOver } from '#src/cluster/fencing/host-rank.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import type { DrbdResource } from '#src/host/ports.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { type DrbdCall, noteFences } from './call.ts';

@@ -1,8 +1,8 @@
 /** Executes the decisions about a call of DRBD's fence-peer handler, until the I/O is no longer suspended. */
+import type { Drbd, DrbdResource, Millis } from '#src/base/ports.ts';
+import { createSharedRuns } from '#src/base/queue.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import type { Drbd, DrbdResource, Millis } from '#src/host/ports.ts';
-import { createSharedRuns } from '#src/host/queue.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { answer, type DrbdCall, forgetPeerCopy, step } from './call.ts';
 import { type CallDeciderDeps, createCallDecider } from './call-decider.ts';

@@ -1,12 +1,11 @@
 /** The controller's record of a call of DRBD's fence-peer handler: its state, waiting handlers, and status texts. */
-
 import type { DrbdFencePeerCommand, DrbdFencePeerResult } from '#src/api/types/commands.ts';
+import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { confirmDown, picket } from '#src/conditions/picket.ts';
 import { run } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';

@@ -5,8 +5,8 @@
  *
  * A request excludes its target from the view, so it is withdrawn if the fence fails or is no longer needed.
  */
-
 import type { CommandResult } from '#src/api/types/commands.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { DrbdClaim } from '#src/cluster/base/call-schemas.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -14,7 +14,6 @@ import { result } from '#src/cluster/base/result.ts';
 import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import { outranks } from '#src/cluster/fencing/host-rank.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, NodeId } from '#src/membership/types.ts';

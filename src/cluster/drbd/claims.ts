@@ -3,8 +3,8 @@
  * the other. Exactly one survives, because both claims arrive long before either node may be fenced. The state is kept
  * for one view.
  */
+import type { Millis } from '#src/base/ports.ts';
 import type { DrbdClaim } from '#src/cluster/base/call-schemas.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 export type DrbdVerdict =

@@ -2,8 +2,8 @@
  * Records when a resource with several peers last connected to each of them. Such a resource stays ready while any peer
  * is connected, so its readiness does not show that a fenced peer has returned.
  */
-import type { ReplicaState } from '#src/agents/agent.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
+import type { Clock, Millis } from '#src/base/ports.ts';
+import type { ReplicaState } from '#src/config/agent.ts';
 
 export interface ConnectionTimes {
   observe(resource: string, replica: ReplicaState | undefined): void;

@@ -6,9 +6,9 @@
  * live node are merged. A false report that the peer is off would let two nodes write. Without proof, the I/O therefore
  * stays suspended, and the status shows why.
  */
-
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { CommandResult, DrbdUseDataCommand } from '#src/api/types/commands.ts';
+import type { Drbd, Files, Millis } from '#src/base/ports.ts';
 import type { DrbdClaim } from '#src/cluster/base/call-schemas.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -17,7 +17,6 @@ import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
-import type { Drbd, Files, Millis } from '#src/host/ports.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';

@@ -3,12 +3,11 @@
  * continued without its peer attaches as UpToDate and is promoted without the fence-peer handler, even if an operator
  * has since chosen the other copy.
  */
-
-import type { ReplicaState } from '#src/agents/agent.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { type CopyRecord, type Divergence, isPresumed } from '#src/cluster/ledger/drbd-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { ReplicaState } from '#src/config/agent.ts';
 
 /** One node's copy of a resource. */
 export interface Copy {

@@ -1,8 +1,7 @@
 /**
  * Keeps this node's record of its DRBD copies in the ledger, and applies copy-rules.ts to the services that use them.
  */
-
-import type { ReplicaState, Unready } from '#src/agents/agent.ts';
+import type { DrbdResource, Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { lastPossibleFence } from '#src/cluster/fencing/false-fence.ts';
 import {
@@ -17,9 +16,9 @@ import { createPublisher, type SendReport } from '#src/cluster/ledger/publisher.
 import { unopposedBoots } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { ReplicaState, Unready } from '#src/config/agent.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
-import type { DrbdResource, Millis } from '#src/host/ports.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';

@@ -2,6 +2,7 @@
  * Warns about DRBD copies that could not take over. The members already publish the state of their copies for placement,
  * so every node derives the same warnings from the ledger.
  */
+import type { Clock, Millis } from '#src/base/ports.ts';
 import { copyRecordOf } from '#src/cluster/ledger/drbd-records.ts';
 import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -10,7 +11,6 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 
 export interface CopyWarningsDeps {

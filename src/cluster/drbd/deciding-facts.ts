@@ -1,6 +1,6 @@
 /** Describes what an operator needs to know before choosing this node's copies of DRBD resources. */
+import type { Millis } from '#src/base/ports.ts';
 import { firstOf, listed } from '#src/conditions/format.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { type Copies, isAhead, isMissing, rivalOf, timeText } from './copy-rules.ts';
 
 export interface CopyHistory {

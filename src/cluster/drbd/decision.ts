@@ -4,7 +4,7 @@
  * It is not enough that the peer is off: DRBD may continue only on a node whose data is up to date. An unresponsive
  * peer is never assumed to be dead (DRBD's exit code 5), no matter how much time has passed.
  */
-import type { DrbdResource } from '#src/host/ports.ts';
+import type { DrbdResource } from '#src/base/ports.ts';
 import type { NodeRecord } from '#src/membership/types.ts';
 
 /** The result of asking a live peer to outdate its copy (live-peer.ts). */

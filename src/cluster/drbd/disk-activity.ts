@@ -2,7 +2,7 @@
  * Distinguishes hung and slow disks from busy ones by successive samples of /proc/diskstats. Unlike a test read, this adds
  * no I/O, and cannot block. A saturated disk also has long latencies, but it completes many requests or much data.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 
 export interface DiskActivity {
   readonly requests: number;

@@ -1,5 +1,5 @@
 /** Finds the block devices under a DRBD resource, without any request that a hung disk could block. */
-import { type Drbd, type Files, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Drbd, type Files, readTextOrEmpty } from '#src/base/ports.ts';
 import { isClosing } from './decision.ts';
 import type { DiskStack } from './disk-activity.ts';
 import type { DrbdStatusCache } from './kernel-status.ts';

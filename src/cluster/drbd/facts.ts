@@ -1,11 +1,10 @@
 /** Collects the facts for decision.ts from the kernel, the ledger and the peer's power state. */
-
+import type { DrbdResource, Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { lastFenceFacts, lastFenceTexts, repeatedFence } from '#src/cluster/ledger/records.ts';
 import { fencesItself, guardsDisks } from '#src/cluster/ledger/watchdog-terms.ts';
 import { peerGrace } from '#src/config/membership/peer-grace.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import type { DrbdResource, Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { heardAs, MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';

@@ -2,10 +2,9 @@
  * Records when each resource was last seen in sync with its peer, in a file that survives a power loss. An operator who
  * has to choose between two copies needs to know how old this one may be.
  */
-
+import type { Files, Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
-import type { Files, Millis } from '#src/host/ports.ts';
 
 export interface InSyncDeps extends Pick<NodeContext, 'clock' | 'log'> {
   readonly files: Files;

@@ -1,5 +1,5 @@
 /** Caches DRBD's state for all calls, so that thirty resources that lose their peer cost only one query per second. */
-import type { Clock, Drbd, DrbdResource, Millis } from '#src/host/ports.ts';
+import type { Clock, Drbd, DrbdResource, Millis } from '#src/base/ports.ts';
 
 export interface DrbdStatusCache {
   /** The resource's state, at most CACHE_MS old, or why it is unavailable. Undefined if the resource does not exist. */

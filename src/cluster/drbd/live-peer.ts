@@ -2,12 +2,12 @@
  * Negotiates with a live member that DRBD has lost, so that no node has to be fenced: the peer outdates its copy, and this
  * node continues. If this node is cut off from its clients and the peer is not, the copy is left intact for a takeover.
  */
+import { type Millis, pause, waitAtMost } from '#src/base/ports.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { canTakeOver, whyUnhealthy } from '#src/cluster/fencing/host-rank.ts';
 import { lacksCarrier } from '#src/cluster/ledger/network-records.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import { type Millis, pause, waitAtMost } from '#src/host/ports.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
 import type { DrbdCall, PeerReply } from './call.ts';

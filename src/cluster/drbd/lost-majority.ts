@@ -3,10 +3,10 @@
  * link is the likely fault, so it must not have those nodes fenced. It cannot stop its services while their I/O is
  * suspended, so it yields by having itself fenced.
  */
+import type { DrbdResource } from '#src/base/ports.ts';
 import { prerequisiteRecordOf, unreadyBy } from '#src/cluster/ledger/prerequisite-records.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import type { DrbdResource } from '#src/host/ports.ts';
 import type { Ledger, View } from '#src/membership/types.ts';
 import type { DrbdDecision } from './decision.ts';
 

@@ -7,11 +7,11 @@
  * The target's QEMU has written nothing, so it exits without a flush. DRBD 8.4 starts a new data generation only when a
  * suspended node continues alone. The demoted target stays suspended until it reconnects, so there is no split brain.
  */
+import { type Millis, pause } from '#src/base/ports.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 

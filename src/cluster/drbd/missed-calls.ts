@@ -2,12 +2,12 @@
  * Detects that DRBD needs a fence although its fence-peer handler has not contacted the daemon, for example because
  * SELinux prevents the handler from running. Only resources in cluster.xml are watched.
  */
-import type { ReplicaState } from '#src/agents/agent.ts';
+import type { Cancel, Drbd, DrbdResource, Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { ReplicaState } from '#src/config/agent.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
-import type { Cancel, Drbd, DrbdResource, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { DrbdCall } from './call.ts';
 import { isClosing, isFrozen } from './decision.ts';

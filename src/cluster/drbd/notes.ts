@@ -2,10 +2,9 @@
  * State of DRBD calls that must survive a daemon restart: which resources are suspended, and which fence was reported
  * for each. It is stored in the run directory, because a reboot makes all of it obsolete.
  */
-
 import type { DrbdPeerHints } from '#src/api/types/commands.ts';
-import type { Files, Log } from '#src/host/ports.ts';
-import { createSharedRuns } from '#src/host/queue.ts';
+import type { Files, Log } from '#src/base/ports.ts';
+import { createSharedRuns } from '#src/base/queue.ts';
 
 export interface DrbdNote extends DrbdPeerHints {
   readonly resource: string;

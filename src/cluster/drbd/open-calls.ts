@@ -1,9 +1,9 @@
 /** The open calls of DRBD's fence-peer handler. They are saved, so that the next daemon can continue them. */
 import type { DrbdPeerHints } from '#src/api/types/commands.ts';
+import type { Drbd } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import type { Drbd } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { type DrbdCall, drbdCallKey, forgetPeerCopy, newDrbdCall, noteFences } from './call.ts';
 import { proofKey } from './facts.ts';

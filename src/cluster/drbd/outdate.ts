@@ -5,9 +5,8 @@
  * On a hung disk, that command would never return, and would block all other DRBD commands on this host. Such a copy is
  * barred in the ledger instead (stalled-copies.ts), and reported as detached.
  */
-
+import type { Drbd, DrbdResource } from '#src/base/ports.ts';
 import type { OutdateResult } from '#src/cluster/base/call-schemas.ts';
-import type { Drbd, DrbdResource } from '#src/host/ports.ts';
 import { createSlots } from '#src/resources/node/slots.ts';
 import { isClosing, isFrozen } from './decision.ts';
 

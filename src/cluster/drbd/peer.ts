@@ -1,10 +1,9 @@
 /** Maps the peer that DRBD has lost to a node in cluster.xml, and to the resource's connection. */
-
 import type { DrbdPeerHints } from '#src/api/types/commands.ts';
-import { canonicalIp } from '#src/config/addresses/address.ts';
+import { canonicalIp } from '#src/base/address.ts';
+import type { DrbdConnection, DrbdResource } from '#src/base/ports.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { nodesOfHost } from '#src/config/node-names.ts';
-import type { DrbdConnection, DrbdResource } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 /**

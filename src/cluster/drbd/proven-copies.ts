@@ -1,8 +1,8 @@
 /** Makes a Consistent copy UpToDate without an operator, once it is proven to be current and its peer is fenced. */
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { CopyTracker, CopyTrackerDeps } from './copy-tracker.ts';
 import type { SurvivalKeeper } from './survival.ts';
 import type { UseData } from './use-data.ts';

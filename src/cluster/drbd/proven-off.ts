@@ -2,7 +2,7 @@
  * Gives DRBD's fence-peer handler advance notice of the peers that are off while a resource is being promoted here. The
  * shell handler reads a file, because starting Node.js for each of thirty disks would take longer than the failover.
  */
-import { type Files, HostError, type Log } from '#src/host/ports.ts';
+import { type Files, HostError, type Log } from '#src/base/ports.ts';
 
 export interface ProvenOff {
   /** Writes the peers that are currently confirmed off for the resource, if any. Never rejects. */

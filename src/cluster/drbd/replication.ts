@@ -1,9 +1,8 @@
 /** Collects the kernel's DRBD state from every member, for display only. */
-
 import type { ReplicationResult } from '#src/api/types/doctor.ts';
+import type { Drbd, DrbdResource } from '#src/base/ports.ts';
 import { type AskDeps, askMembers } from '#src/cluster/base/ask-members.ts';
 import type { ReplyOf } from '#src/cluster/base/calls.ts';
-import type { Drbd, DrbdResource } from '#src/host/ports.ts';
 
 export interface Replication {
   /** Answers another member. Never rejects. */

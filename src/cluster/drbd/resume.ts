@@ -1,5 +1,5 @@
 /** Decides whether `drbdadm resume-io` is safe. It lifts every suspension of a resource, for all of its peers. */
-import type { DrbdConnection, DrbdResource } from '#src/host/ports.ts';
+import type { DrbdConnection, DrbdResource } from '#src/base/ports.ts';
 
 /** Why the I/O must stay suspended; undefined if it may resume. `provenOff`: the connections to peers that are off. */
 export function whyNotResume(

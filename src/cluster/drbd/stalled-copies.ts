@@ -2,8 +2,8 @@
  * Gives up copies whose disk cannot store DRBD's Outdated mark. This node's record in the ledger bars such a copy, and the
  * mark follows as soon as the disk responds.
  */
-import type { ReplicaState } from '#src/agents/agent.ts';
-import { type Clock, type Drbd, type Millis, pause } from '#src/host/ports.ts';
+import { type Clock, type Drbd, type Millis, pause } from '#src/base/ports.ts';
+import type { ReplicaState } from '#src/config/agent.ts';
 import { rivalOf } from './copy-rules.ts';
 import type { CopyTracker, CopyTrackerDeps } from './copy-tracker.ts';
 

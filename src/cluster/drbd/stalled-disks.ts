@@ -3,14 +3,14 @@
  * migrate as after a disk failure. A hung disk could only be detached by force, after which the kernel panics if a request
  * still completes (drbd_request_endio). Its guests can neither migrate nor be killed, so this node requests its own fence.
  */
-import type { Unready } from '#src/agents/agent.ts';
+import { type Drbd, type Files, type Millis, readTextOrEmpty } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { Unready } from '#src/config/agent.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import { type Drbd, type Files, type Millis, readTextOrEmpty } from '#src/host/ports.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { KnownPrerequisite } from '#src/resources/node/local-types.ts';

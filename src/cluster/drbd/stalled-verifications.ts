@@ -2,10 +2,10 @@
  * Ends an online verification that waits for the hung disk of a Secondary. The Primary keeps an extent locked until the peer
  * has read it (got_OVResult). A write to that extent is not sent, and `ko-count` limits only the requests that were sent.
  */
+import type { Drbd, DrbdResource } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { prerequisiteRecordOf, unreadyBy } from '#src/cluster/ledger/prerequisite-records.ts';
-import type { Drbd, DrbdResource } from '#src/host/ports.ts';
 import type { CopyTrackerDeps } from './copy-tracker.ts';
 import { hasAllData } from './decision.ts';
 import type { DrbdStatusCache } from './kernel-status.ts';

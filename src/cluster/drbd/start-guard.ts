@@ -1,6 +1,6 @@
 /** Wraps the `drbd` agent, so that a start uses what the cluster knows about the copy and its peers. */
-import type { Agent, AgentRegistry, Operation } from '#src/agents/agent.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
+import type { Agent, AgentRegistry, Operation } from '#src/config/agent.ts';
 import type { MissedCalls } from './missed-calls.ts';
 import type { ProvenOff } from './proven-off.ts';
 

@@ -7,8 +7,8 @@
  *   as Consistent. A copy is therefore current only if it was still UpToDate after its connection had ended.
  * - An operator may have confirmed this node down, and made the peer continue without the witness.
  */
-import type { ReplicaState } from '#src/agents/agent.ts';
 import type { WitnessRole } from '#src/cluster/ledger/witness-role.ts';
+import type { ReplicaState } from '#src/config/agent.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import type { Epoch } from '#src/membership/types.ts';
 import { is } from '#src/wire/record-kind.ts';

@@ -2,12 +2,12 @@
  * Keeps the record of survival-rules.ts in a file. The ledger cannot hold it, because a node that has lost its peer and
  * the witness may be reset before it has formed another view.
  */
+import { sameJson } from '#src/base/json.ts';
+import type { Drbd, Files } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
 import { isWitnessedPair, mayBeWaived, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { partnerOf } from '#src/config/membership/pair.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Drbd, Files } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { NodeId } from '#src/membership/types.ts';

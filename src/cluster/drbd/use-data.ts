@@ -3,12 +3,12 @@
  * The decision is stored in the ledger before DRBD acts on it, so the other copy is never used again without a resync.
  */
 import type { CommandResult, DrbdUseDataCommand } from '#src/api/types/commands.ts';
+import { type Drbd, type DrbdConnection, type DrbdResource, type Millis, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
-import { type Drbd, type DrbdConnection, type DrbdResource, type Millis, pause } from '#src/host/ports.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { missingDiskRemedy } from './copy-rules.ts';

@@ -1,7 +1,6 @@
 /** Events for the resources on this node. */
-
+import { durationText } from '#src/base/elapsed-time.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
-import { durationText } from '#src/config/elapsed-time.ts';
 import type { LocalEvent } from '#src/resources/node/local-types.ts';
 
 const DONE = { start: 'started', stop: 'stopped' } as const;

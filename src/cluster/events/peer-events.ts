@@ -1,8 +1,7 @@
 /** Events for the state of a peer and for a new view. */
-
+import { took } from '#src/base/elapsed-time.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
-import { took } from '#src/config/elapsed-time.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { PeerChange } from '#src/membership/detector.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
 

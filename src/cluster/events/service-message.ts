@@ -1,8 +1,7 @@
 /** The message of the event for a service's new state. */
-
+import { durationText } from '#src/base/elapsed-time.ts';
 import { inState } from '#src/conditions/format.ts';
 import { legacy } from '#src/conditions/legacy.ts';
-import { durationText } from '#src/config/elapsed-time.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { migrationPause, reasonOf, withoutOwnId } from '#src/resources/rules/service-record.ts';
 import { stateShown } from '#src/resources/rules/stored-entry.ts';

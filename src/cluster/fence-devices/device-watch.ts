@@ -1,5 +1,7 @@
 /** Periodically checks whether other nodes' fence devices respond, and how quickly, to detect a broken one early. */
-
+import { sameJson } from '#src/base/json.ts';
+import { type Cancel, type Millis, pause } from '#src/base/ports.ts';
+import { createSharedRuns } from '#src/base/queue.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { DeviceFault, DeviceLatency } from '#src/cluster/ledger/device-records.ts';
 import type { FenceDevice, NodeConfig } from '#src/config/model.ts';
@@ -16,9 +18,6 @@ import { outagesOf } from '#src/fencing/agents/outages.ts';
 import type { AgentPorts, KeptSessions } from '#src/fencing/drivers/driver.ts';
 import { driverOf } from '#src/fencing/drivers/select.ts';
 import { ASSUMED_OFF_MS, CALLS_PER_POWER_OFF } from '#src/fencing/race.ts';
-import { sameJson } from '#src/host/json.ts';
-import { type Cancel, type Millis, pause } from '#src/host/ports.ts';
-import { createSharedRuns } from '#src/host/queue.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { createLatencies } from './latencies.ts';
 import type { Tried } from './tests-by-fence.ts';

@@ -2,9 +2,10 @@
  * `picket fence --test`: the coordinator asks every member to test a node's devices and to report its own identity.
  * Members test one after another, because many BMCs allow few sessions. No power state is changed.
  */
-
 import type { FenceTestCommand, FenceTestResult } from '#src/api/types/commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
+import { sameJson } from '#src/base/json.ts';
+import type { Files, Millis } from '#src/base/ports.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -18,8 +19,6 @@ import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { fenceDevices } from '#src/fencing/agents/device-list.ts';
 import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
 import type { KnownIdentity } from '#src/fencing/drivers/identity.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Files, Millis } from '#src/host/ports.ts';
 import type { Member } from '#src/membership/types.ts';
 import { fenceTestResult, type TestsFrom } from './fence-test-report.ts';
 import { ownIdentity } from './own-identity.ts';

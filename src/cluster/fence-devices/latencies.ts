@@ -1,9 +1,8 @@
 /** Derives from the device checks how long each node's fence device takes, for the estimates of `status --timing`. */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { DeviceLatency } from '#src/cluster/ledger/device-records.ts';
 import type { Latency } from '#src/fencing/drivers/driver.ts';
 import { CALLS_PER_POWER_OFF } from '#src/fencing/race.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 export interface Latencies {

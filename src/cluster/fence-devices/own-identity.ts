@@ -1,9 +1,8 @@
 /** Reads this machine's identity from its firmware and BMC, to verify that a fence device belongs to it. */
-
+import { type Commands, type Files, readText } from '#src/base/ports.ts';
 import type { OwnIdentity } from '#src/cluster/base/call-schemas.ts';
 import { DMI_DIRECTORY, identityOf } from '#src/fencing/drivers/identity.ts';
 import { LOCAL_BMCS } from '#src/fencing/drivers/select.ts';
-import { type Commands, type Files, readText } from '#src/host/ports.ts';
 
 /** Never rejects. */
 export async function ownIdentity(

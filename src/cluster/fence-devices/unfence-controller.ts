@@ -4,7 +4,8 @@
  * disks, because another node may be about to fence it, or a majority may be running without it. The agents are
  * canceled when the view ends.
  */
-
+import { sameJson } from '#src/base/json.ts';
+import type { Cancel, Millis } from '#src/base/ports.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { HealthState } from '#src/cluster/ledger/health-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -14,8 +15,6 @@ import type { FenceDevice } from '#src/config/model.ts';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { UnfenceNotes } from './unfence-note.ts';
 
 export interface UnfenceControllerDeps {

@@ -1,7 +1,6 @@
 /** Records for later daemons of the same boot that this node has been unfenced. */
-
+import type { Files, Log, Millis } from '#src/base/ports.ts';
 import { type BootNotes, createBootNotes } from '#src/cluster/base/boot-note.ts';
-import type { Files, Log, Millis } from '#src/host/ports.ts';
 
 export interface UnfenceNote {
   readonly boot: string;

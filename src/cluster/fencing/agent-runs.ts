@@ -3,10 +3,9 @@
  * reports its services for a new view only after the agents of the old view have exited. Otherwise a late command
  * could power off a node that has rejoined.
  */
-
+import { type Clock, type Millis, waitAtMost } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
-import { type Clock, type Millis, waitAtMost } from '#src/host/ports.ts';
 import { confirmedCommands } from './confirmed-commands.ts';
 import { createFenceHelper, type FenceHelper, type FenceHelperDeps } from './helper.ts';
 

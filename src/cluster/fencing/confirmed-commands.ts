@@ -1,5 +1,5 @@
 /** Runs fence agents and accepts their results only while the coordinator's view is confirmed. See StallCheck. */
-import type { Commands } from '#src/host/ports.ts';
+import type { Commands } from '#src/base/ports.ts';
 
 /**
  * Wraps the commands so that each waits for `confirmed` before it starts and before it returns. If the view is

@@ -5,7 +5,7 @@
  *
  * The containment lasts until the host reboots, because the memory of a paused guest no longer matches its disks.
  */
-
+import { type Millis, pause } from '#src/base/ports.ts';
 import { createBootNotes, type NoteFiles } from '#src/cluster/base/boot-note.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
@@ -13,7 +13,6 @@ import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { canMoveExternally } from '#src/resources/migratable.ts';

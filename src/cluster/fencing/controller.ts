@@ -8,12 +8,11 @@
  * A target that returns is admitted only after every command sent to its devices has completed, because a late
  * power-off would hit a member.
  */
-
+import { type Millis, pause } from '#src/base/ports.ts';
 import { fenceId, isOpen, readFence, repeatedFence } from '#src/cluster/ledger/records.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import type { FenceJob, FenceJobState } from '#src/fencing/fence-types.ts';
 import { landingTime } from '#src/fencing/power-times.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { evidenceText } from './messages.ts';
 import { createRunContext, type Run } from './run/context.ts';

@@ -2,10 +2,10 @@
  * Detects that this node of a two-node cluster is cut off from its peer and from the clients: a link has no carrier, or
  * the ping targets have just stopped responding. Such a node skips its first slot in the fence race (fencing/race.ts).
  */
+import type { Commands, Kernel } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { anyReached } from '#src/fencing/isolation.ts';
-import type { Commands, Kernel } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { PingWatch } from './ping-watch.ts';
 

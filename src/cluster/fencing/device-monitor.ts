@@ -1,5 +1,6 @@
 /** Decides when the other nodes' fence devices are checked outside their schedule, and publishes the results. */
-
+import { sameJson } from '#src/base/json.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Monitor } from '#src/cluster/base/monitor.ts';
 import { createDeviceWatch, type DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
@@ -15,8 +16,6 @@ import {
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import { awaitsFence } from '#src/cluster/ledger/records.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
-import { sameJson } from '#src/host/json.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { minimumOffTime } from './off-times.ts';
 

@@ -3,14 +3,13 @@
  * peer's kernel. If the kernel does not respond either, it reads the peer's BMC, and declares the peer dead if the power
  * is off or the BMC timer is no longer fed. In every other case the deadtime applies.
  */
-
+import { type Millis, type Probes, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { type Evidence, type EvidenceQuery, findEvidence } from '#src/fencing/evidence.ts';
-import { type Millis, type Probes, pause } from '#src/host/ports.ts';
 import { sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
 import { isHeard, OVERDUE } from '#src/membership/peer-machine.ts';
 import { judgeQuorum } from '#src/membership/quorum.ts';

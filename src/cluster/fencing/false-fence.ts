@@ -3,11 +3,10 @@
  * was wrong. Services started since then may be running twice, so further starts are blocked and a warning is raised.
  * refutation.ts has the node fenced again.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import { fenceFacts, isInvalidFence } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { heardAs, MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';

@@ -2,12 +2,11 @@
  * Detects two nodes that fence each other repeatedly, since another fence will not repair the fault between them. The
  * count comes from the ledger, which every member has. The returning node is excluded (loop-guard.ts).
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import { LET_IN_RECORD, type LetIn } from '#src/cluster/ledger/fence-record.ts';
 import { type FenceFacts, fenceFacts } from '#src/cluster/ledger/records.ts';
 import { times } from '#src/conditions/format.ts';
 import { type ClusterConfig, FENCE_LOOP_LIMIT } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 /** The period in which fences are counted. */

@@ -1,5 +1,5 @@
 /** Tracks when this node learned of each fence, on its monotonic clock. Records have only wall-clock times. */
-import type { Clock, Millis } from '#src/host/ports.ts';
+import type { Clock, Millis } from '#src/base/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';

@@ -2,13 +2,12 @@
  * Asks the other members in sequence to fence a lost node after all of the coordinator's attempts have failed, because
  * a device may be reachable from some nodes only. All members store the helper's ID before the helper starts.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { FenceHelp, HelpAnswer, RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import { longestRound } from '#src/fencing/one-round.ts';
 import { POWER_ON_TIMEOUT } from '#src/fencing/power-on.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { FenceStep, Reply, Request } from '#src/wire/frames.ts';
 

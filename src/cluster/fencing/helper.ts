@@ -3,7 +3,7 @@
  * result. Requests are accepted only from the coordinator of the active view, and only while the local ledger lists the
  * node as lost. The attempt is canceled when an operator confirms the node down or the view ends.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { awaitsFence, readFenceFacts } from '#src/cluster/ledger/records.ts';
@@ -13,7 +13,6 @@ import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import type { FenceProgress, Liveness } from '#src/fencing/fence-types.ts';
 import type { FencerPorts } from '#src/fencing/fencer.ts';
 import { fenceOnce, powerOnWith, type RoundRequest, type RoundResult } from '#src/fencing/one-round.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';

@@ -2,14 +2,13 @@
  * Pings the hosts of missing nodes. A host that replies has power, so its daemon is down or stalled, or its datagrams
  * are being lost. A reply voids a report that the host is off (liveness.ts). The absence of a reply proves nothing.
  */
-
+import { canonicalIp } from '#src/base/address.ts';
+import type { Commands, Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
-import { canonicalIp } from '#src/config/addresses/address.ts';
 import { isLoopback } from '#src/config/addresses/conflicts.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { firstReached } from '#src/fencing/isolation.ts';
-import type { Commands, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 export interface HostWatch extends Loop {

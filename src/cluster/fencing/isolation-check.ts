@@ -5,13 +5,12 @@
  * late. It takes more than a second if no ping target responds. With `fast_failover`, the first turn of the fence race has
  * no time for that, and uses the earlier result. In other clusters, a node is isolated if it reaches no other voter.
  */
-
+import { type Millis, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { markingLatePeers } from '#src/cluster/fence-devices/late-peers.ts';
 import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
 import type { FenceRequest } from '#src/fencing/fence-types.ts';
 import { findIsolation } from '#src/fencing/isolation.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import type { PeerChange } from '#src/membership/detector.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { NodeId } from '#src/membership/types.ts';

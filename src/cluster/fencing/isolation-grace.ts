@@ -5,13 +5,12 @@
  * The grace period only makes a node skip turns of the fence race. It does not move them, so two nodes cannot power each
  * other off even if only one of them has been isolated.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
 import type { FenceRequest } from '#src/fencing/fence-types.ts';
 import { SPANNING_TREE_MS } from '#src/fencing/isolation.ts';
 import { readsOff } from '#src/fencing/power-state.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 export interface IsolationGrace {

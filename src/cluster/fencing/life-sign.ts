@@ -5,8 +5,8 @@
  *
  * With fast_failover the peer may declare this node dead sooner, but it still cannot continue without fencing this host.
  */
+import type { Clock, Files, Millis } from '#src/base/ports.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
-import type { Clock, Files, Millis } from '#src/host/ports.ts';
 
 export interface LifeSignDeps {
   readonly files: Pick<Files, 'read' | 'append' | 'remove'>;

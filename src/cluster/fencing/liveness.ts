@@ -2,12 +2,11 @@
  * Checks whether a node is still alive after its fence device has reported it off. Any response from the host voids
  * that report. Silence proves nothing, but it leaves the report valid.
  */
-
+import { type Millis, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Monitor } from '#src/cluster/base/monitor.ts';
 import type { FenceDevice, NodeConfig } from '#src/config/model.ts';
 import type { Liveness } from '#src/fencing/fence-types.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { exclusiveAddresses, type HostWatch } from './host-watch.ts';

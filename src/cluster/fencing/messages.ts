@@ -1,9 +1,8 @@
 /** Converts the progress of a fence job into events. The fence controller writes the ledger. */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { Evidence } from '#src/fencing/evidence.ts';
 import type { FenceProgress } from '#src/fencing/fence-types.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 export interface FenceAbout {
   /** Name of the target. */

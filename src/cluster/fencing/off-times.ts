@@ -2,12 +2,11 @@
  * Determines how long the fence race allows for a power-off. Measurements only lengthen that time, because a BMC that was
  * quick once may be slower in the next fence. Both nodes must compute the same time, so it depends only on the ledger.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import { slowDevice } from '#src/cluster/ledger/device-records.ts';
 import { fenceRecords } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { ASSUMED_OFF_MS } from '#src/fencing/race.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 /** The assumed power-off time, or the longest one that the ledger holds for any node. */

@@ -1,12 +1,11 @@
 /** Checks the ping targets periodically, so that a target that never responds is known before the nodes split. */
-
+import type { Commands, Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { pingOnce } from '#src/fencing/isolation.ts';
-import type { Commands, Millis } from '#src/host/ports.ts';
 
 export interface PingWatch extends Loop {
   warnings(): readonly Condition[];

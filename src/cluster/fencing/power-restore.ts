@@ -2,14 +2,13 @@
  * Tracks the fenced nodes that the coordinator is powering on, and continues for a coordinator that stopped before it
  * had finished. The ledger lists those nodes and their methods.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { type FenceRecord, fenceKey, fenceRecords } from '#src/cluster/ledger/records.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { PowerOnLimits, PowerOnResult } from '#src/fencing/fence-types.ts';
 import type { RoundRequest } from '#src/fencing/one-round.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { poweredOn, stayedOff } from './messages.ts';
 

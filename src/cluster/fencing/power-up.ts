@@ -6,7 +6,7 @@
  * Each node is powered on only once. In the first two cases, the fence devices must also report every missing node as
  * off. A node that an operator has turned off is not powered on (ledger/power-intent.ts).
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
@@ -23,7 +23,6 @@ import type { Liveness, PowerOnResult } from '#src/fencing/fence-types.ts';
 import { powerOnWith } from '#src/fencing/one-round.ts';
 import { type Power, readPower } from '#src/fencing/power-state.ts';
 import { BOOT_TIME, landingTime } from '#src/fencing/power-times.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Incarnation, NodeId, View } from '#src/membership/types.ts';
 import { awaitedNodes, type Placing } from './awaited-nodes.ts';

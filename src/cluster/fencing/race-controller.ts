@@ -1,5 +1,5 @@
 /** Runs the two-node fence race during one view, and decides when this node may fence its peer. */
-
+import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { HeartbeatConfig } from '#src/config/model.ts';
 import { judgeTimer, type PeerSilence } from '#src/fencing/bmc-watchdog.ts';
@@ -18,7 +18,6 @@ import {
   untilPeerHasActed,
   untilTurn,
 } from '#src/fencing/race.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
 import type { CutOff } from './cut-off.ts';

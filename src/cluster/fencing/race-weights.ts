@@ -2,14 +2,13 @@
  * Computes the fencing priorities of two nodes and the duration of a power-off. Both come from the replicated ledger,
  * so that the two sides of a split get the same results.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig, HeartbeatConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { PeerSilence } from '#src/fencing/bmc-watchdog.ts';
 import { landingTime, longestPowerWait } from '#src/fencing/power-times.ts';
 import { type Pace, type Place, type Turn, turnOf } from '#src/fencing/race.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { Heartbeat } from '#src/wire/types.ts';

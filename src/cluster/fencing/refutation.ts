@@ -4,7 +4,7 @@
  *
  * A host may survive a fence by timeout or a storage fence, so it is contained only if one of its services has survived too.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type FenceFacts, fenceFacts, lastFenceFacts, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { votesIn } from '#src/cluster/ledger/witness-role.ts';
@@ -12,7 +12,6 @@ import { isStorageMethod } from '#src/config/fencing/storage-agents.ts';
 import { partnerOf } from '#src/config/membership/pair.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { isSharedDrbd } from '#src/config/resources/shared-storage.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation, sameMember } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { heardAs, isHeard } from '#src/membership/peer-machine.ts';

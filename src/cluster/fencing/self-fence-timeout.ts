@@ -13,7 +13,7 @@
  *
  * The node's fence devices are tried in parallel, and whichever proof comes first is used.
  */
-
+import { type Millis, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
   awaitsDrill,
@@ -25,7 +25,6 @@ import {
   type WatchdogTerms,
 } from '#src/cluster/ledger/watchdog-terms.ts';
 import { mayBeIndependent } from '#src/cluster/ledger/witness-role.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
 import type { FenceController } from './controller.ts';
 

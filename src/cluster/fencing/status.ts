@@ -1,6 +1,6 @@
 /** The fencing part of status: the history, and the waits for lost nodes. */
-
 import type { FenceStatus } from '#src/api/types/fencing-status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import {
   type FenceRecord,
   fenceRecords,
@@ -16,7 +16,6 @@ import { correctFile, correctPassword, resetHung } from '#src/conditions/remedie
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { heardAs } from '#src/membership/peer-machine.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';

@@ -1,4 +1,5 @@
 /** On the coordinator, records that a guest may use the devices that differ on a node, and retries its failed starts. */
+import { sameJson } from '#src/base/json.ts';
 import type { ArgumentOf, ReplyOf } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
 import {
@@ -9,7 +10,6 @@ import {
 } from '#src/cluster/ledger/guest-records.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { findNode } from '#src/config/node-names.ts';
-import { sameJson } from '#src/host/json.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import { covers } from './device-check.ts';

@@ -1,9 +1,9 @@
 /** `picket guest add`: checks the guest for problems, adds it to cluster.xml, and pushes the result. */
-
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { GuestFinding, GuestReport } from '#src/api/types/guest-checks.ts';
 import type { GuestAddCommand, GuestAddResult } from '#src/api/types/guest-commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import { addGuest } from '#src/config/edit/add-guest.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -13,7 +13,6 @@ import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 import { allowsNode, type Scope } from '#src/config/services/may-run.ts';
 import { missingLimit } from '#src/preflight/drbd/copy-nodes.ts';
 import { copyHoldersHere } from '#src/preflight/drbd/stranded-copies.ts';
-import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { checksum } from '#src/wire/checksum.ts';
 
 export interface AddingDeps {

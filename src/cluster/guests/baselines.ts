@@ -2,9 +2,9 @@
  * Remembers, across reboots, what this node last exchanged with the cluster for each guest. The baseline distinguishes
  * a local copy that is outdated from one that an operator has edited.
  */
+import { parseJson } from '#src/base/json.ts';
+import type { Files } from '#src/base/ports.ts';
 import type { Part } from '#src/cluster/ledger/guest-records.ts';
-import { parseJson } from '#src/host/json.ts';
-import type { Files } from '#src/host/ports.ts';
 
 interface PartBaseline {
   readonly cluster: string;

@@ -1,7 +1,7 @@
 /** Determines the guests whose start a change of cluster.xml affects. migration-watch.ts previews their migrations. */
+import { sameJson } from '#src/base/json.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { sameJson } from '#src/host/json.ts';
 import { providedFor } from '#src/preflight/provided.ts';
 import { isEligible } from './standby-rules.ts';
 

@@ -3,9 +3,20 @@
  * members could run them, and add a guest to cluster.xml. Any member can handle them, because they make no decision
  * that belongs in the ledger.
  */
-
 import type { HandlersOf } from '#src/api/operations.ts';
+import {
+  type FitQuestion,
+  type GuestFinding,
+  type GuestReport,
+  type HostFits,
+  type HostGuest,
+  type HostGuests,
+  warning,
+} from '#src/api/types/guest-checks.ts';
 import type { GuestAddCommand, GuestsResult } from '#src/api/types/guest-commands.ts';
+import type { Files, Host } from '#src/base/ports.ts';
+import { mapInSlices, startSlices } from '#src/base/time-slices.ts';
+import { find, readTree } from '#src/base/xml/tree.ts';
 import { askMembers } from '#src/cluster/base/ask-members.ts';
 import { CALLS, type CallHandlers } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
@@ -21,23 +32,11 @@ import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { parseFlag } from '#src/config/reading/attribute-values.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import { find, readTree } from '#src/config/xml/tree.ts';
-import type { Files, Host } from '#src/host/ports.ts';
-import { mapInSlices, startSlices } from '#src/host/time-slices.ts';
 import { ignoredFeatures } from '#src/libvirt/cpu-features.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { devicesHere, type GuestDevices } from '#src/preflight/guests/devices.ts';
 import { findPeers } from '#src/preflight/guests/fit-check.ts';
-import {
-  type FitQuestion,
-  type GuestFinding,
-  type GuestReport,
-  type HostFits,
-  type HostGuest,
-  type HostGuests,
-  warning,
-} from '#src/preflight/guests/guest-types.ts';
 import { asFindings, checkHost } from '#src/preflight/guests/host-check.ts';
 import { guestsHere } from '#src/preflight/guests/inventory.ts';
 import { definedBy, type NodeFits, verdictOn, withHostWarnings } from '#src/preflight/guests/verdict.ts';

@@ -1,6 +1,6 @@
 /** Finds the images that were deleted or replaced while their guest runs. QEMU then holds the only copy of their data. */
+import { type Clock, type Files, type Millis, waitAtMost } from '#src/base/ports.ts';
 import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
-import { type Clock, type Files, type Millis, waitAtMost } from '#src/host/ports.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import type { DiskIdentities } from '#src/preflight/disks/identity.ts';

@@ -2,7 +2,16 @@
  * Compares a guest's disks and passed-through devices on this host with those that it had when it last ran. Only a
  * proven difference is reported, so a device that is missing, slow or without an identifier prevents nothing.
  */
-
+import { error, type GuestFinding, type GuestFit, warning } from '#src/api/types/guest-checks.ts';
+import {
+  type Clock,
+  type Commands,
+  type Files,
+  type Millis,
+  readTextOrEmpty,
+  waitAtMost,
+} from '#src/base/ports.ts';
+import { memoized, readTree } from '#src/base/xml/tree.ts';
 import type { DeviceObstacle } from '#src/cluster/base/call-schemas.ts';
 import {
   acceptedReplacements,
@@ -11,15 +20,6 @@ import {
   type UsedDevice,
   usageRecord,
 } from '#src/cluster/ledger/guest-records.ts';
-import { memoized, readTree } from '#src/config/xml/tree.ts';
-import {
-  type Clock,
-  type Commands,
-  type Files,
-  type Millis,
-  readTextOrEmpty,
-  waitAtMost,
-} from '#src/host/ports.ts';
 import { type DiskImage, diskImages } from '#src/libvirt/disk-images.ts';
 import { guestDiskUses } from '#src/libvirt/disk-uses.ts';
 import { runScript } from '#src/libvirt/shell.ts';
@@ -38,7 +38,6 @@ import {
 import { groupIdentifier } from '#src/preflight/disks/group-uuids.ts';
 import type { DiskIdentities } from '#src/preflight/disks/identity.ts';
 import { belongsToHost } from '#src/preflight/guests/fit-check.ts';
-import { error, type GuestFinding, type GuestFit, warning } from '#src/preflight/guests/guest-types.ts';
 import {
   diskDevice,
   type HostDevice,

@@ -1,13 +1,6 @@
 /** The checks of an edited definition that need no libvirt, and the search for the line that libvirt has rejected. */
+import { descendants, find, parseTree, readTree, type XmlNode, XmlSyntaxError } from '#src/base/xml/tree.ts';
 import type { UsageRecord } from '#src/cluster/ledger/guest-records.ts';
-import {
-  descendants,
-  find,
-  parseTree,
-  readTree,
-  type XmlNode,
-  XmlSyntaxError,
-} from '#src/config/xml/tree.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { MAX_DEFINITION_SIZE } from './sync-context.ts';

@@ -6,6 +6,8 @@ import type { HandlersOf } from '#src/api/operations.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { GuestDefinition, GuestEditCommand, GuestEditResult } from '#src/api/types/guest-commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
+import { createQueue } from '#src/base/queue.ts';
+import { nearest } from '#src/base/suggest.ts';
 import type { ArgumentOf, CallHandlers } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -15,8 +17,6 @@ import { guestRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import { nearest } from '#src/config/suggest.ts';
-import { createQueue } from '#src/host/queue.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import {
   checkDefinition,

@@ -2,8 +2,8 @@
  * Wraps each operation of the `vm` agent, so that libvirt's hook allows this daemon's starts and the guest's state is
  * exchanged with the other nodes. The agent itself is unaware of this.
  */
-import type { Agent, AgentRegistry, Operation, OperationResult } from '#src/agents/agent.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import type { Agent, AgentRegistry, Operation, OperationResult } from '#src/config/agent.ts';
 
 type Run = (operation: Operation) => Promise<OperationResult>;
 

@@ -3,11 +3,10 @@
  * persistent, because libvirt may start before this daemon. Other notes mark the guests that are being started or migrated
  * here. Each of those contains the daemon's /proc stat line, so it becomes void when the process exits.
  */
-
+import type { Files, Log } from '#src/base/ports.ts';
+import { createQueue } from '#src/base/queue.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Files, Log } from '#src/host/ports.ts';
-import { createQueue } from '#src/host/queue.ts';
 import type { DiskUser } from '#src/preflight/disks/conflicts.ts';
 
 export interface GuestNotes {

@@ -2,10 +2,10 @@
  * Takes the installer out of the boot order of a guest that Picket has created, once its first disk is bootable. An unattended
  * installer would otherwise erase the disk if the firmware ever skipped it, for example after a failed update of the boot loader.
  */
+import type { Millis } from '#src/base/ports.ts';
+import { find, readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { find, readTree, type XmlNode } from '#src/config/xml/tree.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { diskOf } from '#src/libvirt/domain-xml.ts';
 import { VIRSH_ENVIRONMENT } from '#src/libvirt/virsh.ts';
 import { defineHere, type LocalGuest, readGuest } from '#src/preflight/guests/local-definition.ts';

@@ -2,7 +2,7 @@
  * Detects changes to the files in which libvirt keeps the persistent and live definitions of guests. libvirt replaces a
  * file by renaming a new one, so the files are read only after their directory has changed.
  */
-import { type Cancel, type Files, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Cancel, type Files, readTextOrEmpty } from '#src/base/ports.ts';
 import { checksum } from '#src/wire/checksum.ts';
 
 export interface LibvirtFiles {

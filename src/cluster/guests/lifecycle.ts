@@ -2,13 +2,12 @@
  * The steps that run before and after the operations of the `vm` agent. They announce this daemon's starts to libvirt's
  * hook, update a guest before it starts, and record the guest's state before it stops or moves.
  */
-
-import type { Operation, OperationResult } from '#src/agents/agent.ts';
+import { type Millis, pause, waitAtMost } from '#src/base/ports.ts';
 import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { Operation, OperationResult } from '#src/config/agent.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { type Millis, pause, waitAtMost } from '#src/host/ports.ts';
 import { type DiskImage, diskImages } from '#src/libvirt/disk-images.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';

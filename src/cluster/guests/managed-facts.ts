@@ -1,4 +1,5 @@
 /** Refreshes and collects the facts for the verdict about the managed guests (preflight/guests/verdict.ts). */
+import type { HostGuest } from '#src/api/types/guest-checks.ts';
 import { type AskDeps, askMembers } from '#src/cluster/base/ask-members.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -6,7 +7,6 @@ import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { untestedMigration } from '#src/conditions/readiness.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import type { HostGuest } from '#src/preflight/guests/guest-types.ts';
 import type { ClusterFacts, RouteFault } from '#src/preflight/guests/verdict.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import { checksum } from '#src/wire/checksum.ts';

@@ -1,6 +1,9 @@
 /** Guest management on one node: operator commands, the guard for libvirt's hook, and shared definitions. */
-
 import type { HandlersOf } from '#src/api/operations.ts';
+import { type Millis, waitAtMost } from '#src/base/ports.ts';
+import { createQueue } from '#src/base/queue.ts';
+import { mapTexts } from '#src/base/safe-text.ts';
+import { mapInSlices } from '#src/base/time-slices.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { GuestNetworks, NodeDeps } from '#src/cluster/base/node-deps.ts';
@@ -21,10 +24,6 @@ import { migrationTarget } from '#src/cluster/services/running-migrations.ts';
 import { heldGuests } from '#src/config/edit/held-guests.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
-import { mapTexts } from '#src/config/safe-text.ts';
-import { type Millis, waitAtMost } from '#src/host/ports.ts';
-import { createQueue } from '#src/host/queue.ts';
-import { mapInSlices } from '#src/host/time-slices.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { restrictMedia } from '#src/libvirt/private-media.ts';
 import { virshAt } from '#src/libvirt/virsh.ts';

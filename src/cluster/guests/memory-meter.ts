@@ -2,9 +2,8 @@
  * Measures the memory that this host has for managed guests, and what each of them needs. All figures are configured
  * sizes, so they change only when an operator changes the host or a guest.
  */
-
+import { readTextOrEmpty } from '#src/base/ports.ts';
 import type { KeptGuest } from '#src/config/guests.ts';
-import { readTextOrEmpty } from '#src/host/ports.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { isXenHost } from '#src/libvirt/host-uri.ts';
 import { guestNames } from '#src/libvirt/stand-in-name.ts';

@@ -1,11 +1,11 @@
 /** Publishes this node's memory figures, and measures them again periodically and whenever a guest changes. */
+import { sameJson } from '#src/base/json.ts';
+import type { Cancel, Millis } from '#src/base/ports.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import { memoryKey, memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { createPublisher, type PublisherDeps } from '#src/cluster/ledger/publisher.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 

@@ -2,8 +2,10 @@
  * Tests the connections and ports through which this node would migrate guests. Each test may be an SSH login, so the guests share
  * it, and it is rare while it succeeds.
  */
-
-import type { AgentRegistry, MigrationTarget } from '#src/agents/agent.ts';
+import type { PeerReach } from '#src/api/types/guest-checks.ts';
+import { sameJson } from '#src/base/json.ts';
+import type { Millis } from '#src/base/ports.ts';
+import { mapTexts } from '#src/base/safe-text.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type GuardDeps, skip, unguarded } from '#src/cluster/base/guard.ts';
@@ -13,13 +15,11 @@ import { lastTrials } from '#src/cluster/ledger/trial-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { BlockedStream } from '#src/conditions/firewall.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { AgentRegistry, MigrationTarget } from '#src/config/agent.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig, NodeConfig, ResourceConfig } from '#src/config/model.ts';
-import { mapTexts } from '#src/config/safe-text.ts';
 import { findService } from '#src/config/services/find.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import {
   type ConnectionTest,
@@ -28,7 +28,6 @@ import {
   createTunnelTest,
 } from '#src/preflight/guests/connection.ts';
 import type { Peers } from '#src/preflight/guests/fit-check.ts';
-import type { PeerReach } from '#src/preflight/guests/guest-types.ts';
 import { migratable } from '#src/resources/migratable.ts';
 import type { LiveMedia } from './live-media.ts';
 

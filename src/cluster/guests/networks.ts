@@ -1,7 +1,7 @@
 /** Keeps track of the host interfaces that each guest uses, from the definitions that the synchronizer reads. */
+import type { Clock, Millis } from '#src/base/ports.ts';
 import type { GuestNetworks, NetworkedGuest } from '#src/cluster/base/node-deps.ts';
 import type { KeptGuest } from '#src/config/guests.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
 import { domainInterfaces, interfaceOfNetwork } from '#src/libvirt/guest-interfaces.ts';
 import { type GuestPorts, libvirtOf, readGuest } from '#src/preflight/guests/local-definition.ts';
 

@@ -1,4 +1,5 @@
 /** Exchanges the state of guests with the other members, and records it in the ledger. */
+import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import {
   guestKey,
@@ -10,7 +11,6 @@ import {
   usageRecord,
 } from '#src/cluster/ledger/guest-records.ts';
 import { factReport } from '#src/cluster/ledger/publisher.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { Epoch, Ledger, Member, NodeId } from '#src/membership/types.ts';
 import { checksum } from '#src/wire/checksum.ts';
 

@@ -1,6 +1,6 @@
 /** Determines whether a disk of a running guest would also be available after a failover. Any doubt means that it would not. */
+import type { Commands, Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { Commands, Millis } from '#src/host/ports.ts';
 import { runScript } from '#src/libvirt/shell.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { isSameDisk } from '#src/preflight/disks/fingerprint.ts';

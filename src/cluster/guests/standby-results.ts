@@ -2,7 +2,8 @@
  * Publishes the results of the standby checks (reporting/trials). While the checks are not running, it publishes every
  * guest as unknown instead, so that no node relies on an outdated success or fault.
  */
-
+import { sameJson } from '#src/base/json.ts';
+import type { Cancel, Millis } from '#src/base/ports.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import { unchecked } from '#src/cluster/ledger/fitness-records.ts';
 import { createPublisher, type PublisherDeps } from '#src/cluster/ledger/publisher.ts';
@@ -16,8 +17,6 @@ import {
 import { StandbyReport } from '#src/cluster/reporter/standby.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Ledger, Member, View } from '#src/membership/types.ts';
 import { isEligible } from './standby-rules.ts';
 

@@ -1,4 +1,5 @@
 /** Chooses the images that a guest starts from, and refuses the start when newer data may exist elsewhere. */
+import type { Commands, Millis } from '#src/base/ports.ts';
 import {
   guestRecord,
   imagesOfOthers,
@@ -6,7 +7,6 @@ import {
   type UsageRecord,
   usageRecord,
 } from '#src/cluster/ledger/guest-records.ts';
-import type { Commands, Millis } from '#src/host/ports.ts';
 import { type DiskImage, declaredBackings, diskImages, withImagesOf } from '#src/libvirt/disk-images.ts';
 import { findNewerImage, findSkippedBacking, type ImageToStart } from '#src/libvirt/newer-images.ts';
 import type { Ledger } from '#src/membership/types.ts';

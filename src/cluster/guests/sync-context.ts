@@ -1,8 +1,7 @@
 /** The context and helpers shared by the steps that synchronize one guest with the cluster. */
-
+import type { Files, Host } from '#src/base/ports.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { guestRecord, type Part } from '#src/cluster/ledger/guest-records.ts';
-import type { Files, Host } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { checksum } from '#src/wire/checksum.ts';

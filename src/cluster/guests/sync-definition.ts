@@ -1,4 +1,6 @@
 /** Synchronizes the persistent definition of a guest with the cluster, and records the images that the guest uses. */
+import { sameJson } from '#src/base/json.ts';
+import type { Millis } from '#src/base/ports.ts';
 import {
   type GuestRecord,
   guestRecord,
@@ -7,8 +9,6 @@ import {
   usageRecord,
 } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { type DiskImage, diskImages, withDisksOf, withImagesOf } from '#src/libvirt/disk-images.ts';
 import { writtenSource } from '#src/libvirt/disk-uses.ts';
 import type { NodeId } from '#src/membership/types.ts';

@@ -1,9 +1,8 @@
 /** One round of synchronization between the local libvirt and the cluster, for one guest. */
-
+import { errorMessage } from '#src/base/ports.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { guestRecord, type UsageRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { errorMessage } from '#src/host/ports.ts';
 import type { DiskImage } from '#src/libvirt/disk-images.ts';
 import { type LocalGuest, readGuest, runsHere } from '#src/preflight/guests/local-definition.ts';
 import type { SyncContext } from './sync-context.ts';

@@ -2,12 +2,11 @@
  * Keeps the state of all guests synchronized with the cluster. libvirt reports no event for a snapshot or for most
  * `--config` changes, but it rewrites its own files for each, so those files are watched.
  */
-
+import { afterPeriod, type Cancel, type Millis } from '#src/base/ports.ts';
+import { createQueue, type Queue } from '#src/base/queue.ts';
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { KeptGuest } from '#src/config/guests.ts';
-import { afterPeriod, type Cancel, type Millis } from '#src/host/ports.ts';
-import { createQueue, type Queue } from '#src/host/queue.ts';
 import type { DiskImage } from '#src/libvirt/disk-images.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';

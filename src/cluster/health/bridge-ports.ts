@@ -2,8 +2,11 @@
  * Attaches a running guest's port to its bridge again. A restart of the host's networking recreates the bridge without
  * the guests' ports, and libvirt does not restore them.
  */
-
 import { bridgePorts, filtersVlans, interfaceExists, isDetached } from '#src/agents/carrier.ts';
+import { sameJson } from '#src/base/json.ts';
+import type { Millis } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type GuardDeps, unguarded } from '#src/cluster/base/guard.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
@@ -13,10 +16,6 @@ import { hasMovedAway } from '#src/cluster/ledger/network-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { oneLine } from '#src/config/safe-text.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Millis } from '#src/host/ports.ts';
-import { USUAL_PATH } from '#src/host/usual-path.ts';
 import type { GuestPort } from '#src/libvirt/guest-interfaces.ts';
 
 interface Detached {

@@ -1,10 +1,9 @@
 /** Compares the other nodes' clocks with the local one, and records when they started to differ. */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Guard } from '#src/cluster/base/guard.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { condition } from '#src/conditions/catalog.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { type ClockDifference, findClockSkew } from './peer-warnings.ts';
 

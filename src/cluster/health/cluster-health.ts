@@ -1,5 +1,6 @@
 /** The coordinator's record of node health, built from the ledger and from members' reports during its view. */
-
+import { sameJson } from '#src/base/json.ts';
+import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
 import {
   type HealthFinding,
   type HealthRecord,
@@ -16,8 +17,6 @@ import { storageFaultOf } from '#src/cluster/ledger/storage-records.ts';
 import type { ClusterConfig, HealthCheck, ServiceConfig } from '#src/config/model.ts';
 import { withInherited } from '#src/config/services/inherited.ts';
 import { SPANNING_TREE_MS } from '#src/fencing/isolation.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 
 export interface ClusterHealthDeps {

@@ -1,6 +1,6 @@
 /** The coordinator's record of each node's memory figures, built from the ledger and the members' reports. */
+import type { Cancel, Millis } from '#src/base/ports.ts';
 import { memoryKey, memoryOf } from '#src/cluster/ledger/memory-records.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import type { ClusterHealthDeps } from './cluster-health.ts';

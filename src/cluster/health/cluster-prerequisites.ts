@@ -1,5 +1,5 @@
 /** The coordinator's record of service prerequisites on each node, built from the ledger and members' reports. */
-import type { AgentRegistry, Unready } from '#src/agents/agent.ts';
+import type { Cancel, Millis } from '#src/base/ports.ts';
 import {
   type PrerequisiteRecord,
   prerequisiteRecord,
@@ -7,9 +7,9 @@ import {
   prerequisitesKey,
   unreadyBy,
 } from '#src/cluster/ledger/prerequisite-records.ts';
+import type { AgentRegistry, Unready } from '#src/config/agent.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { ClusterHealthDeps } from './cluster-health.ts';
 

@@ -2,7 +2,8 @@
  * Tracks what this node lacks in order to take over each service. It publishes the findings in the ledger, and warns
  * about those that would make a failover fail.
  */
-
+import { sameJson } from '#src/base/json.ts';
+import type { Cancel, Millis } from '#src/base/ports.ts';
 import {
   type FitnessFinding,
   type FitnessRecord,
@@ -18,8 +19,6 @@ import { firstOf } from '#src/conditions/format.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { ExtraChecks, RequirementsResult, Unmet } from '#src/preflight/service-fitness.ts';
 import { awaitsRetryOn } from '#src/resources/rules/failed-starts.ts';

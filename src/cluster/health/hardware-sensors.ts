@@ -2,7 +2,7 @@
  * Polls the sensors of other nodes through their fence devices. Only the node that would fence a peer reads its
  * sensors, so the same daemon that holds the session on a BMC can give it up before a fence.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type GuardDeps, unguarded } from '#src/cluster/base/guard.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
@@ -10,7 +10,6 @@ import type { NodeConfig } from '#src/config/model.ts';
 import { fenceDevices } from '#src/fencing/agents/device-list.ts';
 import type { AgentPorts, SensorFault, SensorReader } from '#src/fencing/drivers/driver.ts';
 import { driverOf } from '#src/fencing/drivers/select.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 export interface SensorWatchDeps extends GuardDeps, Pick<NodeContext, 'config'> {

@@ -2,7 +2,7 @@
  * Warns about failing hardware: this host's RAID arrays and bonds, and the sensors of the peers that it would fence. No
  * decision depends on these warnings.
  */
-
+import type { Files, Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
@@ -12,7 +12,6 @@ import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { SensorFault } from '#src/fencing/drivers/driver.ts';
-import type { Files, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { mayBelongToGuest } from '#src/preflight/disks/guest-arrays.ts';
 import { createRaidParser, type RaidFault } from './hardware-raid.ts';

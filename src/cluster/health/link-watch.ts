@@ -1,13 +1,12 @@
 /**
  * Reports link state changes and link faults, once two consecutive checks, one keepalive apart, have the same result.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeAddress } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { type LinkFault, linkFaults } from './link-faults.ts';

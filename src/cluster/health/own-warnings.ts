@@ -1,5 +1,6 @@
 /** Publishes this node's warnings about itself to the other members, once they have persisted for two checks. */
-
+import { sameJson } from '#src/base/json.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type GuardDeps, unguarded } from '#src/cluster/base/guard.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
@@ -13,8 +14,6 @@ import {
 } from '#src/cluster/ledger/warning-records.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 
 export interface OwnWarnings extends Monitor {

@@ -2,9 +2,8 @@
  * Tests the TCP ports between all members for `picket doctor`. The queried node directs the test: each member lists its
  * ports, connects to those of the others, and listens briefly where no service does.
  */
-
 import type { PortReport, PortTest } from '#src/api/types/doctor.ts';
-import type { PortReply, PortRequest } from '#src/cluster/base/call-schemas.ts';
+import type { NeededPort } from '#src/api/types/host-facts.ts';
 import {
   type Address,
   type Cancel,
@@ -14,8 +13,8 @@ import {
   type Millis,
   type ProbeResult,
   type Probes,
-} from '#src/host/ports.ts';
-import type { NeededPort } from '#src/preflight/host-facts.ts';
+} from '#src/base/ports.ts';
+import type { PortReply, PortRequest } from '#src/cluster/base/call-schemas.ts';
 
 /** Resolves with undefined if the member does not reply, and with an empty reply if its version lacks this test. */
 type AskMember = (node: string, request: PortRequest) => Promise<PortReply | undefined>;

@@ -6,14 +6,13 @@
  * It also detects a firewall that rejects the UDP port. If both nodes send from that port, a stateful firewall passes
  * some of the heartbeats as replies, so the link appears to be up.
  */
-
+import { type Address, type Blocked, isBlocked, type Millis, type Probes, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type GuardDeps, skip, unguarded } from '#src/cluster/base/guard.ts';
 import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeAddress } from '#src/config/model.ts';
-import { type Address, type Blocked, isBlocked, type Millis, type Probes, pause } from '#src/host/ports.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';

@@ -1,8 +1,7 @@
 /** Detects peer daemons that restart repeatedly. Each start is a new incarnation within the same boot. */
-
+import type { Clock, Millis } from '#src/base/ports.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Incarnation, NodeId } from '#src/membership/types.ts';
 
 export interface RestartWatch {

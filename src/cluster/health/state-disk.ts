@@ -2,12 +2,11 @@
  * Watches the disk that holds the state directory. An idle node writes nothing, so it writes a small file periodically.
  * Mount options and access(2) are no substitute: after an error, ext4 refuses writes but remains mounted read-write.
  */
-
+import { type Clock, type DiskSpace, type Files, HostError, type Millis } from '#src/base/ports.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { spaceLevel } from '#src/conditions/low-space.ts';
 import { largeFiles } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { type Clock, type DiskSpace, type Files, HostError, type Millis } from '#src/host/ports.ts';
 import type { DiskCheck } from '#src/membership/durable-box.ts';
 import { type DurableDirectory, isDiskFull } from '#src/membership/durable-directory.ts';
 

@@ -1,9 +1,8 @@
 /** Nodes that are alive but cannot write their ledger, usually because the disk is full. They prevent a view from forming. */
-
+import type { Millis } from '#src/base/ports.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';

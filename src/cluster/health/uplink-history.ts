@@ -1,6 +1,6 @@
 /** Derives the state of a guests' network from its recent probes, so that a short outage or a flapping link moves no guest needlessly. */
+import type { Millis } from '#src/base/ports.ts';
 import type { NetworkState } from '#src/cluster/ledger/health-records.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 /** Times are monotonic. */
 export interface UplinkHistory {

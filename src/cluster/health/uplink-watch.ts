@@ -2,8 +2,9 @@
  * Probes the uplinks of all guests' networks on this node, including those of guests that run elsewhere. The carrier
  * and the findings of reporting/networks become part of the node's health record (watch.ts).
  */
-
 import { interfaceExists, probeUplink } from '#src/agents/carrier.ts';
+import { sameJson } from '#src/base/json.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import type { GuestNetworks } from '#src/cluster/base/node-deps.ts';
@@ -14,8 +15,6 @@ import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { PROBES_DISABLED } from '#src/conditions/networks.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { sameJson } from '#src/host/json.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { ALWAYS_UP, afterProbe, stateOf, type UplinkHistory } from './uplink-history.ts';
 

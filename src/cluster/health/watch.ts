@@ -4,8 +4,13 @@
  * A failed check moves a service only after every node has run that check. Otherwise a failure that affects all nodes
  * would move the service to whichever node detects it last.
  */
-
 import { checkCarrier } from '#src/agents/carrier.ts';
+import { sameJson } from '#src/base/json.ts';
+import { type Commands, type Millis, pause } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
+import { abridgedOutput } from '#src/base/secrets/abridged-output.ts';
+import { quotedOutput } from '#src/base/secrets/quoted-output.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Monitor } from '#src/cluster/base/monitor.ts';
 import {
@@ -19,13 +24,7 @@ import {
 } from '#src/cluster/ledger/health-records.ts';
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import type { HealthCheck } from '#src/config/model.ts';
-import { oneLine } from '#src/config/safe-text.ts';
-import { abridgedOutput } from '#src/config/secrets/abridged-output.ts';
-import { quotedOutput } from '#src/config/secrets/quoted-output.ts';
 import { pingOnce } from '#src/fencing/isolation.ts';
-import { sameJson } from '#src/host/json.ts';
-import { type Commands, type Millis, pause } from '#src/host/ports.ts';
-import { USUAL_PATH } from '#src/host/usual-path.ts';
 
 export interface HealthWatchDeps extends NodeContext {
   /** See UnfenceController.state. */

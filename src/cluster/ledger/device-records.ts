@@ -1,8 +1,7 @@
 /** The fence devices that a node cannot use, kept in the ledger (`devices:ID`) so that every node can report them. */
-
 import { type Infer, list, number, object, onlyTrue, optional, text } from '#src/api/types/schema.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 export type DeviceFault = Infer<typeof DeviceFault>;

@@ -2,8 +2,7 @@
  * The ledger records of operators' restrictions: standby, lock and maintenance. A lifted restriction keeps its record,
  * so that a returning node cannot bring the old restriction back.
  */
-
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Epoch, Incarnation, Ledger, NodeId } from '#src/membership/types.ts';
 import { is, kindOfFields } from '#src/wire/record-kind.ts';
 import { serviceEntry } from './records.ts';

@@ -2,7 +2,7 @@
  * Identifies the failover that a node's absence belongs to, normally by the ID of its fence. If an operator confirmed
  * the node down before any view had lost it, there is no fence, and the ID comes from the view that recorded that.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { fenceEpoch, fenceId, lastFenceFacts } from './records.ts';

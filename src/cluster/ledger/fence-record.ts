@@ -1,6 +1,6 @@
 /** The formats of the records about fences. Older versions omit optional fields. records.ts has the readers. */
+import type { Millis } from '#src/base/ports.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { is, kindOfFields } from '#src/wire/record-kind.ts';
 

@@ -4,11 +4,10 @@
  * but still tries such a node, because a finding can be wrong. DRBD copies, which do restrict placement, are in
  * prerequisite-records.ts.
  */
-
 import { type Infer, list, object, oneOf, onlyTrue, optional, record, text } from '#src/api/types/schema.ts';
 import { steps as stepList } from '#src/api/types/step.ts';
+import { abridged } from '#src/base/safe-text.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
-import { abridged } from '#src/config/safe-text.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 
 export type FitnessFinding = Infer<typeof FitnessFinding>;

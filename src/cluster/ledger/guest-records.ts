@@ -1,10 +1,9 @@
 /** The ledger records of a guest: the digests of its current state, and the disk images that it used last. */
-
 import * as v from 'valibot';
 import { type Infer, list, number, object, onlyTrue, optional, text } from '#src/api/types/schema.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { fingerprint, replacementList } from '#src/cluster/base/call-schemas.ts';
 import { conforms, kindOfSchema, strict } from '#src/cluster/base/validation.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { is, kindOfFields } from '#src/wire/record-kind.ts';
 

@@ -1,5 +1,4 @@
 /** The health of each node, kept in the ledger (`health:ID`). It decides whether a node meets a service's `needs`. */
-
 import {
   flag,
   type Infer,
@@ -11,8 +10,8 @@ import {
   record,
   text,
 } from '#src/api/types/schema.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { kindOfSchema } from '#src/cluster/base/validation.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 export type HealthState = Infer<typeof HealthState>;

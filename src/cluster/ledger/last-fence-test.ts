@@ -1,7 +1,6 @@
 /** The latest proof that a node can be fenced: a test (`fence-test:ID` in the ledger) or a real fence. */
-
 import type { FencingProof } from '#src/api/types/fencing-status.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { fenceRecords } from './records.ts';
 

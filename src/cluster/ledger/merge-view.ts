@@ -4,14 +4,13 @@
  * For each record the higher stamp wins. A member's own report of its services overrides any record about it, and
  * operators' restrictions survive regardless of stamps. A view that may fence records missing nodes as lost.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import { SILENT_LOSS } from '#src/conditions/legacy.ts';
 import { pairOf, partnerOf } from '#src/config/membership/pair.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { withDescendants } from '#src/config/resources/order.ts';
 import { findService } from '#src/config/services/find.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Acceptance, MergeInput } from '#src/membership/agreement.ts';
 import { sameEpoch, sameIncarnation, uniteMembers } from '#src/membership/epoch.ts';
 import { changedKeys, nodeKey, nodeRecord, predecessorsOf } from '#src/membership/ledger.ts';

@@ -1,10 +1,10 @@
 /** The state of the guests' networks on each node, which is part of the node's health record. */
+import type { Millis } from '#src/base/ports.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { networkFault } from '#src/conditions/networks.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { type HealthRecord, healthRecord, type NetworkState } from './health-records.ts';

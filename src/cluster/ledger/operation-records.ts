@@ -3,10 +3,10 @@
  * records show whether they are running. Any other operation is performed by a client, and has the record `operation`.
  */
 import type { OperationStatus } from '#src/api/types/in-progress.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { OperationRecord } from '#src/cluster/base/call-schemas.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, Member, NodeId } from '#src/membership/types.ts';
 import { directive, isRebootPending, rebootKey } from './directive-records.ts';

@@ -1,7 +1,6 @@
 /** The ledger records of the last rolling reboot, and of each node's last drill of each kind. */
-
 import type { DrillStatus, RollingRebootStatus } from '#src/api/types/status.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
 import { is, kindOfFields } from '#src/wire/record-kind.ts';

@@ -2,11 +2,10 @@
  * The unmet prerequisites of services on a node, such as a disk that is not up to date. They are kept in the ledger
  * (`ready:ID`), so that every coordinator can use them for placement.
  */
-
-import { COPY_FAULTS, type Unready } from '#src/agents/agent.ts';
 import { type Infer, object, oneOf, onlyTrue, optional, record, text } from '#src/api/types/schema.ts';
+import { sameJson } from '#src/base/json.ts';
 import { kindOfSchema } from '#src/cluster/base/validation.ts';
-import { sameJson } from '#src/host/json.ts';
+import { COPY_FAULTS, type Unready } from '#src/config/agent.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 const reason = optional(text());

@@ -2,7 +2,7 @@
  * Publishes a fact about this member by reporting it to the coordinator until the ledger matches. The fact therefore
  * survives a lost report, the end of a view, and a coordinator of an older version.
  */
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
 import type { Epoch } from '#src/membership/types.ts';
 import type { Request } from '#src/wire/frames.ts';
 

@@ -2,7 +2,7 @@
  * Updates the `reboot:ID` directives on the coordinator of a new quorate view. A directive ends when the node rejoins
  * with a new boot ID, and fails if the target daemon is gone before it was instructed to reboot.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, Member, NodeId, NodeStanding } from '#src/membership/types.ts';

@@ -1,6 +1,5 @@
 /** The ledger record of `picket shutdown`. It names the daemons that take part, so it expires when they have exited. */
-
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
 import { includesMember } from '#src/membership/epoch.ts';
 import { mergeLedgers, nodeRecord } from '#src/membership/ledger.ts';

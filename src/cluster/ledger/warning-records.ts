@@ -2,13 +2,12 @@
  * The problems that a node has detected locally, for example in its cluster.xml. They are kept in the ledger
  * (`warnings:ID`), so that every node can report them.
  */
-
 import * as v from 'valibot';
 import { type Infer, list, number, object, onlyTrue, optional, text } from '#src/api/types/schema.ts';
 import { Step, steps as stepList } from '#src/api/types/step.ts';
+import { abridged } from '#src/base/safe-text.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import { legacySubject } from '#src/conditions/legacy.ts';
-import { abridged } from '#src/config/safe-text.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 const label = v.optional(text());

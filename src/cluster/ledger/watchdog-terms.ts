@@ -3,12 +3,11 @@
  * compute when the node must have been reset. The run directory holds them so that a restarted daemon cannot relax
  * them.
  */
-
 import * as v from 'valibot';
 import { flag, type Infer, object, onlyTrue, optional, text } from '#src/api/types/schema.ts';
+import type { Millis, Watchdog } from '#src/base/ports.ts';
 import { kindOfSchema, strict } from '#src/cluster/base/validation.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis, Watchdog } from '#src/host/ports.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';

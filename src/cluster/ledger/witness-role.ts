@@ -18,10 +18,9 @@
  *
  * In any other cluster, only a waiver makes nodes independent. No timeout proves anything while `survivors` is set.
  */
-
+import { sameJson } from '#src/base/json.ts';
 import { pairOf, partnerOf } from '#src/config/membership/pair.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { sameJson } from '#src/host/json.ts';
 import { compareEpochs, sameEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Votes } from '#src/membership/quorum.ts';

@@ -2,13 +2,6 @@
  * Manages the lockspaces of this node. It reports the kernel's lockspaces and pending joins and leaves to the
  * coordinator, and executes commands one at a time, accepting them only from the coordinator of the active view.
  */
-
-import type { Lockspace, LockspaceAnswer, LockspaceOrder } from '#src/cluster/base/call-schemas.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
-import { condition } from '#src/conditions/catalog.ts';
-import { picket } from '#src/conditions/picket.ts';
-import { commandLine } from '#src/conditions/step.ts';
-import type { Condition } from '#src/conditions/types.ts';
 import {
   type Cancel,
   type Files,
@@ -16,8 +9,14 @@ import {
   type LockManager,
   type LockspaceEvent,
   type Millis,
-} from '#src/host/ports.ts';
-import { createQueue } from '#src/host/queue.ts';
+} from '#src/base/ports.ts';
+import { createQueue } from '#src/base/queue.ts';
+import type { Lockspace, LockspaceAnswer, LockspaceOrder } from '#src/cluster/base/call-schemas.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import { picket } from '#src/conditions/picket.ts';
+import { commandLine } from '#src/conditions/step.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import type { Epoch, NodeId } from '#src/membership/types.ts';
 import { type Answering, createLockspaceNotes, type LockspaceNotes, NO_NOTES } from './notes.ts';

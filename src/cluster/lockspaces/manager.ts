@@ -1,5 +1,5 @@
 /** Connects the lockspaces of this node's kernel with the coordinator, which may be this node itself. */
-
+import { type Millis, pause } from '#src/base/ports.ts';
 import type { LockspaceAnswer, LockspaceBoots, LockspaceOrder } from '#src/cluster/base/call-schemas.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -17,7 +17,6 @@ import {
 } from '#src/cluster/lockspaces/shown.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';

@@ -3,8 +3,8 @@
  * state, the notes last for one boot. They are written so that a crash can cause a lockspace to be started once too
  * often, but never to be left stopped.
  */
-import { parseJson } from '#src/host/json.ts';
-import { type Files, readText } from '#src/host/ports.ts';
+import { parseJson } from '#src/base/json.ts';
+import { type Files, readText } from '#src/base/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { Round } from './plan.ts';
 

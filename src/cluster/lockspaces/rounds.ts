@@ -6,9 +6,8 @@
  * their journals, and lose their last writes. A helper process that outlives the daemon holds the lockspaces, so a
  * daemon restart stops nothing.
  */
-
+import type { Clock, Millis } from '#src/base/ports.ts';
 import type { LockspaceAnswer, LockspaceBoots, LockspaceOrder } from '#src/cluster/base/call-schemas.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Member, NodeId, View } from '#src/membership/types.ts';
 import { type LockspacePlan, type LockspacesSeen, planLockspaces } from './plan.ts';
 

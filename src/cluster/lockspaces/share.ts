@@ -1,5 +1,5 @@
 /** Sends the lockspace status to the other members, because only the coordinator sees the state of all nodes. */
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import type { Member } from '#src/membership/types.ts';
 import { NOTHING_SHOWN, type ShownLockspaces } from './shown.ts';
 

@@ -1,11 +1,10 @@
 /** Builds the lockspace status from the coordinator's observations of all members. */
-
 import type { LockspaceStatus, Wait } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import { asWait, condition } from '#src/conditions/catalog.ts';
 import { legacyWait } from '#src/conditions/legacy.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LockspacePlan } from './plan.ts';
 

@@ -2,7 +2,7 @@
  * Makes this node leave the cluster. It leaves only after its services have moved away and all members have recorded
  * the departure. It then takes its DRBD devices down, because every write on a connected peer would depend on this host.
  */
-
+import { type Millis, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { isRecalled } from '#src/cluster/ledger/reboot-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -11,7 +11,6 @@ import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import { whyPeerDepends } from '#src/cluster/quorum/held-peers.ts';
 import { indispensable, leaverWaits, type Stuck, stuckOn } from '#src/cluster/services/leavers.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import { isExcluded } from '#src/membership/excluded.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard, MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';

@@ -1,8 +1,8 @@
 /** Decides which operations exclude each other. Failovers, fences, resets and changes without a restart never ask. */
 import type { OperationKind, OperationStatus } from '#src/api/types/in-progress.ts';
+import { duration } from '#src/base/elapsed-time.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { by } from '#src/conditions/format.ts';
-import { duration } from '#src/config/elapsed-time.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 /** The operations during which each kind may begin. A shutdown always may, and the others then stop. */
 const MAY_BEGIN_DURING: Readonly<Record<OperationKind, readonly OperationKind[] | 'all'>> = {

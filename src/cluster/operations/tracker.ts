@@ -6,6 +6,8 @@ import type { HandlersOf } from '#src/api/operations.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { ClientOperation, OperationKind, OperationStatus } from '#src/api/types/in-progress.ts';
 import type { StepResult } from '#src/api/types/rolling.ts';
+import { sameJson } from '#src/base/json.ts';
+import type { Cancel, Millis } from '#src/base/ports.ts';
 import type { OperationRecord } from '#src/cluster/base/call-schemas.ts';
 import type { ArgumentOf, CallHandlers } from '#src/cluster/base/calls.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -15,8 +17,6 @@ import { clientOperation, OPERATION, operationsInProgress } from '#src/cluster/l
 import { viewChanged } from '#src/cluster/services/directive-messages.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { exclusion } from './exclusion.ts';
 import { step } from './rolling/members.ts';

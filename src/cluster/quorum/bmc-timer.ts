@@ -12,12 +12,12 @@
  * - A slow BMC has accepted a feeding one deadtime after the last announcement. That shows a peer that missed the change
  *   that this node may be fencing.
  */
+import { type Millis, waitAtMost } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { inSeconds } from '#src/cluster/fencing/messages.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { unfedLimit } from '#src/fencing/bmc-watchdog.ts';
-import { type Millis, waitAtMost } from '#src/host/ports.ts';
 
 /** What the heartbeats and the fence race need to know about this node's timer. */
 export interface OwnTimer {

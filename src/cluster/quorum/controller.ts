@@ -5,8 +5,8 @@
  * A node that is fenced by its watchdog keeps its DRBD devices up only while a majority responds. Otherwise a Secondary
  * could still be UpToDate after the node is recorded as fenced, although its peer has continued to write.
  */
-
 import type { WitnessStatus } from '#src/api/types/status.ts';
+import type { Cancel, KeeperGrant, Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type CutOff, findCutOff } from '#src/cluster/fencing/cut-off.ts';
 import { createIsolationCheck, type IsolationCheck } from '#src/cluster/fencing/isolation-check.ts';
@@ -21,7 +21,6 @@ import {
 } from '#src/cluster/ledger/watchdog-terms.ts';
 import { isWitnessedPair, mayBeWaived, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { canReadTimer } from '#src/fencing/agents/device-list.ts';
-import type { Cancel, KeeperGrant, Millis } from '#src/host/ports.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { MembershipDelegate } from '#src/membership/membership-types.ts';

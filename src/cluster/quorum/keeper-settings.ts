@@ -1,7 +1,7 @@
 /** Derives what the keeper (lease-keeper.ts) needs to renew the lease without the daemon. */
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { fencedBoot } from '#src/cluster/fencing/withheld-echoes.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Votes } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';

@@ -16,7 +16,7 @@ import {
   type KeptLease,
   type Millis,
   pause,
-} from '#src/host/ports.ts';
+} from '#src/base/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import { answerKeepers } from '#src/membership/lease-grants.ts';
 import type { Votes } from '#src/membership/quorum.ts';

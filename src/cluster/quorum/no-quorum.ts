@@ -3,13 +3,12 @@
  * services, keeps them running, or lets the watchdog reset the node, and affects nothing else. Nothing is recorded
  * until the next view, in which this node's own report shows that the services have stopped.
  */
-
+import type { Cancel, Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { QUORUM_DISSOLVED } from '#src/cluster/base/rgmanager-messages.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { dependentsOf, stopWaves } from '#src/resources/rules/dependents.ts';

@@ -3,14 +3,13 @@
  * request, so the less suitable node briefly delays its own. It does so only if the witness still hears from the peer, so
  * the failover of a dead node takes no longer. Safety does not depend on this order.
  */
-
+import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { CutOff } from '#src/cluster/fencing/cut-off.ts';
 import { weightOf } from '#src/cluster/fencing/race-weights.ts';
 import { partnerOf } from '#src/config/membership/pair.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { turnOf } from '#src/fencing/race.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 export interface PrecedenceDeps extends Pick<NodeContext, 'self' | 'config' | 'membership'> {

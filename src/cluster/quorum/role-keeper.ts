@@ -1,4 +1,6 @@
 /** Keeps the record in ledger/witness-role.ts up to date during one view. Runs on the coordinator. */
+import { sameJson } from '#src/base/json.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import {
@@ -13,8 +15,6 @@ import {
 import { isStorageMethod } from '#src/config/fencing/storage-agents.ts';
 import { pairOf, partnerOf } from '#src/config/membership/pair.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import { hasAbility, type PeerView } from '#src/membership/peer-view.ts';

@@ -1,6 +1,6 @@
 /** Decides the next value of the record in ledger/witness-role.ts. */
+import { sameJson } from '#src/base/json.ts';
 import { isCommonVote, type WitnessRole } from '#src/cluster/ledger/witness-role.ts';
-import { sameJson } from '#src/host/json.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import type { Epoch, NodeStanding } from '#src/membership/types.ts';
 

@@ -5,10 +5,10 @@
  *
  * The time depends only on the permission, so a device that hangs or fails does not cause this reset.
  */
+import type { Clock, Millis, ResetTimer } from '#src/base/ports.ts';
 import { latestReset } from '#src/cluster/ledger/watchdog-terms.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Clock, Millis, ResetTimer } from '#src/host/ports.ts';
 import type { WatchdogState } from './watchdog-machine.ts';
 import type { WatchdogNote } from './watchdog-note.ts';
 import { type FeedingInput, judgeFeeding, leaseEnd } from './watchdog-policy.ts';

@@ -5,12 +5,6 @@
  * Each feeding reads the timer first. Restarting a timer that another program has set would start or defeat a real
  * watchdog, and a BMC that has restarted has lost the settings.
  */
-import { createBootNotes } from '#src/cluster/base/boot-note.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
-import { inSeconds } from '#src/cluster/fencing/messages.ts';
-import { condition } from '#src/conditions/catalog.ts';
-import type { Condition } from '#src/conditions/types.ts';
-import { evidenceTimeout, sinceFeeding, unfedLimit } from '#src/fencing/bmc-watchdog.ts';
 import {
   afterPeriod,
   type Cancel,
@@ -21,7 +15,13 @@ import {
   type LocalTimer,
   type Millis,
   waitAtMost,
-} from '#src/host/ports.ts';
+} from '#src/base/ports.ts';
+import { createBootNotes } from '#src/cluster/base/boot-note.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { inSeconds } from '#src/cluster/fencing/messages.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import { evidenceTimeout, sinceFeeding, unfedLimit } from '#src/fencing/bmc-watchdog.ts';
 import { createGapTracker, type GapTrackerDeps, type OwnTimer } from './bmc-timer.ts';
 
 export interface TimerFeederDeps extends GapTrackerDeps, Pick<NodeContext, 'log' | 'emit' | 'boot'> {

@@ -2,8 +2,8 @@
  * Decides whether this node's views may fence and start services. Counts the votes of the members and the witness,
  * requests the witness's vote in advance, and reports when the verdict on the active view may have changed.
  */
-
 import type { WitnessStatus } from '#src/api/types/status.ts';
+import type { Clock, Datagrams, Millis, Random } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { HostWatch } from '#src/cluster/fencing/host-watch.ts';
 import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
@@ -14,7 +14,6 @@ import type { Condition } from '#src/conditions/types.ts';
 import { partnerOf } from '#src/config/membership/pair.ts';
 import { hasSpareWitness } from '#src/config/membership/quorum.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Clock, Datagrams, Millis, Random } from '#src/host/ports.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';

@@ -3,8 +3,17 @@
  * healthy (watchdog-policy.ts). It keeps running across daemon restarts, and stops only when the node has released
  * everything. watchdog-machine.ts has the states and their rules.
  */
-
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
+import { sameJson } from '#src/base/json.ts';
+import {
+  afterPeriod,
+  type Cancel,
+  errorMessage,
+  HostError,
+  type Millis,
+  type Watchdog,
+  type Watchdogs,
+} from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import {
@@ -22,16 +31,6 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { WatchdogConfig } from '#src/config/model.ts';
 import { unfedLimit } from '#src/fencing/bmc-watchdog.ts';
 import { type WatchdogFlaw, watchdogFlaw } from '#src/fencing/watchdog-suitability.ts';
-import { sameJson } from '#src/host/json.ts';
-import {
-  afterPeriod,
-  type Cancel,
-  errorMessage,
-  HostError,
-  type Millis,
-  type Watchdog,
-  type Watchdogs,
-} from '#src/host/ports.ts';
 import { createGapTracker, type GapTrackerDeps, type OwnTimer } from './bmc-timer.ts';
 import { createSoftwareReset, resetDelay } from './software-reset.ts';
 import {

@@ -15,14 +15,14 @@
  * feeding is allowed. In a two-node cluster no peer relies on the timeout, and the device may be opened once without
  * quorum, which is recorded in a note for the next daemon (watchdog-note.ts).
  *
- * With a feeder process (host/watchdog-feeder.ts), the daemon's calls only pass on the end of the lease. The feeder then
+ * With a feeder process (host/watchdog/watchdog-feeder.ts), the daemon's calls only pass on the end of the lease. The feeder then
  * opens and feeds the device by the same rules.
  *
  * A call to the device may block, so at most one feeding is pending, and it is dropped unless it begins while feeding
  * is allowed. If a call finishes after that, the device is closed immediately, so that it cannot be fed again later.
  */
+import type { Millis, Watchdog } from '#src/base/ports.ts';
 import { latestReset } from '#src/cluster/ledger/watchdog-terms.ts';
-import type { Millis, Watchdog } from '#src/host/ports.ts';
 import type { WatchdogNote } from './watchdog-note.ts';
 import { type FeedingInput, isFresh, judgeFeeding } from './watchdog-policy.ts';
 

@@ -1,8 +1,7 @@
 /** A note for the next daemon of the same boot, about the watchdog that keeps running across the restart. */
-
+import type { Files, Log, Millis } from '#src/base/ports.ts';
 import { type BootNotes, createBootNotes } from '#src/cluster/base/boot-note.ts';
 import type { FeedingRules } from '#src/cluster/ledger/watchdog-terms.ts';
-import type { Files, Log, Millis } from '#src/host/ports.ts';
 
 export interface WatchdogNote extends FeedingRules {
   readonly boot: string;
@@ -10,9 +9,9 @@ export interface WatchdogNote extends FeedingRules {
   readonly timeout: Millis;
   /** A feeder process holds the device, instead of the daemon. */
   readonly hasFeeder?: true;
-  /** Versions up to 0.2.0 omit this field, which disables the reset that they would not postpone (host/reset-timer.ts). */
+  /** Versions up to 0.2.0 omit this field, which disables the reset that they would not postpone (host/watchdog/reset-timer.ts). */
   readonly hasResetTimer?: true;
-  /** Likewise for the keeper, whose settings those versions would not update (host/keeper-process.ts). */
+  /** Likewise for the keeper, whose settings those versions would not update (host/watchdog/keeper-process.ts). */
   readonly hasKeeper?: true;
   /** The host has kept running although it should have been reset. */
   readonly hasMissedReset?: true;

@@ -6,7 +6,7 @@
  * old. Any two majorities overlap, so a majority that has acknowledged none of its heartbeats for that long can be sure
  * that it has stopped feeding.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { judgeQuorum, type Votes } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 

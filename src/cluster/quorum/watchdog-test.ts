@@ -4,12 +4,12 @@
  * that record. A new boot ID alone proves nothing, because software or an operator can reset a host too.
  */
 import { type Infer, number, object, optional, text } from '#src/api/types/schema.ts';
+import { errorMessage, type Files, type Millis, pause, type Watchdog, waitAtMost } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import { fenceFacts, isInvalidFence } from '#src/cluster/ledger/records.ts';
 import { latestReset, WatchdogTestResult } from '#src/cluster/ledger/watchdog-terms.ts';
 import { DMI_DIRECTORY } from '#src/fencing/drivers/identity.ts';
-import { errorMessage, type Files, type Millis, pause, type Watchdog, waitAtMost } from '#src/host/ports.ts';
 import type { Incarnation } from '#src/membership/types.ts';
 import { readStored, writeStored } from '#src/wire/stored.ts';
 

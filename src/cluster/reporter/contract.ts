@@ -2,13 +2,15 @@
  * Everything that passes between the core and the reporting parts (src/reporting). On a host, the parts run in another
  * process, so all arguments and results must be plain data.
  */
-
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { BackupsStatus } from '#src/api/types/backups.ts';
 import type { StrayCopy } from '#src/api/types/doctor.ts';
+import type { FitQuestion, GuestFinding, HostFits } from '#src/api/types/guest-checks.ts';
+import type { HostFacts } from '#src/api/types/host-facts.ts';
 import type { Readiness } from '#src/api/types/readiness.ts';
 import type { ConfigPreview } from '#src/api/types/rolling.ts';
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { CallError } from '#src/cluster/base/call-error.ts';
 import type { MemberPreview } from '#src/cluster/base/call-schemas.ts';
 import type { CallHandlers, CallName, CallTo } from '#src/cluster/base/calls.ts';
@@ -22,11 +24,8 @@ import type { ServiceController } from '#src/cluster/services/controller.ts';
 import type { EventScope } from '#src/conditions/events/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { PeerKeys } from '#src/membership/key-rotation.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
-import type { FitQuestion, GuestFinding, HostFits } from '#src/preflight/guests/guest-types.ts';
-import type { HostFacts } from '#src/preflight/host-facts.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { NewGuest, ObstaclesByService, RebalancePlan } from './predictions.ts';
 import type { ResourcesInUse, StandbyInput, StandbyReport, SyncRound } from './standby.ts';

@@ -1,4 +1,5 @@
 /** The only waits in the summary, because a failed fence blocks every failover and may require an operator. */
+import type { Millis } from '#src/base/ports.ts';
 import { manualConfirmation, type Observation, signOfPower } from '#src/cluster/fencing/signs-of-life.ts';
 import { isMute, lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
@@ -6,7 +7,6 @@ import { advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { lostAmong, nodeRecord } from '#src/membership/ledger.ts';
 import type { CoreState, Observations } from './view.ts';
 

@@ -1,8 +1,7 @@
 /** A node without a view or without quorum may have outdated information, so it reports every service as unknown. */
-
 import type { ServiceStatus } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { isServiceKey } from '#src/cluster/ledger/records.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeRecord } from '#src/membership/types.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { CoreState } from './view.ts';

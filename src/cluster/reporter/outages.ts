@@ -1,9 +1,9 @@
 /**
- * The critical states of the summary, for monitoring that reads only the conditions. The rules in conditions/derived are
+ * The critical states of the summary, for monitoring that reads only the conditions. The rules in views/derived are
  * not used, because a fault in them may be the reason for the summary. The simulator checks that the verdicts agree.
  */
+import { state } from '#src/api/state-condition.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { state } from '#src/conditions/derived/state.ts';
 import type { Condition } from '#src/conditions/types.ts';
 
 export function outages({

@@ -1,10 +1,9 @@
 /** The data that passes between the core and the standby checks (reporting/trials). */
-
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import { type Infer, list, object, text } from '#src/api/types/schema.ts';
 import { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { GuestTrial } from '#src/cluster/ledger/trial-records.ts';
 import type { ExclusiveResource } from '#src/libvirt/exclusive-resources.ts';
-import type { GuestFinding } from '#src/preflight/guests/guest-types.ts';
 
 /** A background round of the synchronizer. The rounds of all guests are numbered from 1. */
 export interface SyncRound {

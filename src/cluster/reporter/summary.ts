@@ -2,9 +2,9 @@
  * The members and services, read directly from the view and the ledger. The status part adds the details. Without it,
  * this is the whole status, so that the commands for a repair keep working.
  */
-
 import type { Readiness } from '#src/api/types/readiness.ts';
 import type { NodeStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
 import { isSpared, serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -16,7 +16,6 @@ import { guestsOf } from '#src/config/guests.ts';
 import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { lostAmong, nodeRecord } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';

@@ -1,11 +1,10 @@
 /** Restarts failed reporting parts with a backoff, raises their conditions, and gives the core access to the others. */
-
+import { type Cancel, type Millis, waitAtMost } from '#src/base/ports.ts';
 import { UnavailableError } from '#src/cluster/base/call-error.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Guard } from '#src/cluster/base/guard.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { type Cancel, type Millis, waitAtMost } from '#src/host/ports.ts';
 import {
   type Core,
   type Culprit,

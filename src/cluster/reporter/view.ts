@@ -1,15 +1,14 @@
 /** The read-only view of the core that the reporting parts get. It is plain data, because it is copied to their process. */
-
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
 import type { OperationStatus } from '#src/api/types/in-progress.ts';
 import type { MigrationProgressStatus, StatusDocument, WitnessStatus } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Observation } from '#src/cluster/fencing/signs-of-life.ts';
 import type { DeviceFault } from '#src/cluster/ledger/device-records.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
 import type { NextTry } from '#src/cluster/services/placer.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { LinkTiming } from '#src/membership/link-timing.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { ProposalDecision } from '#src/membership/proposal-policy.ts';

@@ -11,7 +11,7 @@
  * reports that it may be running the service, because it still uses the disk. Every coordinator stops the service there
  * before anything starts or migrates, even after a crash.
  */
-
+import type { Cancel, Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Restricts, Submit } from '#src/cluster/ledger/directive-effects.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
@@ -19,7 +19,6 @@ import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { type Migratable, onlyResource } from '#src/resources/migratable.ts';
 import { colocated, stopsFirst, waitingDependencies } from '#src/resources/rules/dependents.ts';

@@ -1,5 +1,5 @@
 /** Probes all members for a service in `failed` or `error`. The operator decides only where a result is unclear. */
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { Perform } from './migration-runner.ts';
 

@@ -3,7 +3,7 @@
  * and its operations complete immediately.
  */
 import type { PlannedMove } from '#src/api/types/move-plans.ts';
-import type { Clock } from '#src/host/ports.ts';
+import type { Clock } from '#src/base/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { stopsFirst } from '#src/resources/rules/dependents.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';

@@ -4,12 +4,11 @@
  * node. The state is part of the service's entry, so it depends neither on a waiting client nor on this coordinator.
  * Only the verification of a start is not stored, so a new coordinator repeats it.
  */
-
+import type { Cancel, Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { colocated } from '#src/resources/rules/dependents.ts';
 import { isOnItsWay } from '#src/resources/rules/relations.ts';

@@ -1,5 +1,5 @@
 /** The waits of leaving nodes, as every member shows them: services that cannot move or are still moving. */
-
+import type { Millis } from '#src/base/ports.ts';
 import { inMaintenance, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -11,7 +11,6 @@ import { toRun } from '#src/conditions/remedies.ts';
 import type { Condition, Ending } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import { cleanUp, needsCleanup } from './clean-up.ts';

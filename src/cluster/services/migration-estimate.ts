@@ -2,12 +2,11 @@
  * Estimates how long the migrations off a node take. It assumes that the configured memory is transferred once. Unused
  * memory makes a migration faster, and memory that the guest keeps changing makes it slower.
  */
-
 import type { MigrationEstimate } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { concurrentMigrations } from '#src/config/services/migration-limits.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { ASSUMED_LINK } from '#src/preflight/guests/link-budget.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 

@@ -2,10 +2,9 @@
  * Runs a live migration on the coordinator. It prepares the target, starts the migration on the source, and then probes
  * both nodes regardless of their replies. A new coordinator that takes over performs only the probes.
  */
-
+import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { MigrationOutcome, ServiceEvent } from '#src/resources/rules/service-events.ts';
 import type { Operation } from '#src/wire/frame-types.ts';

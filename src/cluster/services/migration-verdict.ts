@@ -2,7 +2,7 @@
  * Determines the outcome of a migration from two probes, first of the source and then of the target. The order matters:
  * a service never resumes on a source that it has left, so after a stopped source the target's result is final.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { MigrationOutcome } from '#src/resources/rules/service-events.ts';
 import type { LocalState } from '#src/resources/service-entry.ts';
 

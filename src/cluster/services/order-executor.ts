@@ -2,13 +2,12 @@
  * Executes the coordinator's commands on this node's services, and reports their states and failures. Commands are
  * accepted only from the coordinator of this node's active view.
  */
-
-import type { MigrationTarget } from '#src/agents/agent.ts';
+import type { Cancel } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { isChanging } from '#src/cluster/ledger/config-record.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { isServiceKey, serviceEntry } from '#src/cluster/ledger/records.ts';
-import type { Cancel } from '#src/host/ports.ts';
+import type { MigrationTarget } from '#src/config/agent.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';

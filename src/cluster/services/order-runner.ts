@@ -4,10 +4,9 @@
  * node. A start or a migration waits for the services that yield the node, and until no other member may be running the
  * service. That is checked here because a restart in place skips placement.
  */
-
+import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { Order, ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { wantsStart } from '#src/resources/rules/service-record.ts';

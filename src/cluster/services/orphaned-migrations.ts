@@ -3,8 +3,8 @@
  * nothing else monitors the guest. It normally keeps running, because the source aborts the migration or the target's
  * guard completes it (agents/vm/handover-guard.ts). Otherwise only the fence can restore it.
  */
+import type { Millis } from '#src/base/ports.ts';
 import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { MigrationRunnerDeps } from './migration-runner.ts';

@@ -2,9 +2,8 @@
  * Reports to the coordinator which resources of the local services are down, and repeats the report until the ledger
  * matches. The report therefore survives a lost message, a view change, and the exit of either daemon.
  */
-
+import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
 import { isServiceKey, serviceEntry } from '#src/cluster/ledger/records.ts';
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';

@@ -2,17 +2,16 @@
  * Chooses a node for each waiting service, on the coordinator. The ranking is in resources/rules/placement.ts, and the
  * relations between services are in resources/rules/relations.ts.
  */
-
-import type { Unready } from '#src/agents/agent.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NetworkState } from '#src/cluster/ledger/health-records.ts';
 import { faultText, isDown, lostByMove } from '#src/cluster/ledger/network-records.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
+import type { Unready } from '#src/config/agent.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { withInherited } from '#src/config/services/inherited.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { pausedUntil, returnsTo } from '#src/resources/flapping.ts';
 import { choiceOf } from '#src/resources/rules/choice.ts';

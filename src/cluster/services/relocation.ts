@@ -2,7 +2,7 @@
  * Decides in which order the reasons to move a running service apply, on the coordinator. Each reason has a file in moves/.
  * Services migrate live if they can. Any other move is a stop followed by a start on another node.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { pausedUntil } from '#src/resources/flapping.ts';
 import { movesPausedUntil } from '#src/resources/rules/canceled-move.ts';
 import { nextRetryAt } from '#src/resources/rules/failed-starts.ts';

@@ -2,13 +2,12 @@
  * Migrates guests back to their node when its standby has ended, on the coordinator. No service is ever stopped for
  * this. The node is part of the service's entry, so a return survives a change of coordinator.
  */
-
+import type { Cancel, Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
 import { pendingProbe } from '#src/cluster/ledger/network-records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { colocated } from '#src/resources/rules/dependents.ts';
 import { wouldReturn } from '#src/resources/rules/failback.ts';

@@ -2,14 +2,13 @@
  * Tracks the progress of live migrations for status. The source broadcasts it at most twice per second, and it is never
  * stored. The ledger records only that a service is migrating.
  */
-
-import type { MigrationProgress, MigrationTarget } from '#src/agents/agent.ts';
 import type { MigrationProgressStatus } from '#src/api/types/status.ts';
+import type { Clock, Millis } from '#src/base/ports.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { migrationAddresses } from '#src/config/addresses/migration.ts';
+import type { MigrationProgress, MigrationTarget } from '#src/config/agent.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 

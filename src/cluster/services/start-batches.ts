@@ -3,7 +3,7 @@
  * every part of the node. Doing that for each start of a takeover would take longer than the starts themselves, which
  * run on the same thread.
  */
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
 export interface StartBatches {

@@ -2,17 +2,16 @@
  * Keeps services from running on this node outside Picket's control. systemd is configured to refuse manual starts of
  * managed units, and periodic probes (services/stray-watch.ts) detect any other stray service.
  */
-
-import type { AgentRegistry, ManagedUnits, UnitAccess } from '#src/agents/agent.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { createStrayWatch, type StrayWatch, type StrayWatchDeps } from '#src/cluster/services/stray-watch.ts';
+import type { AgentRegistry, ManagedUnits, UnitAccess } from '#src/config/agent.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 

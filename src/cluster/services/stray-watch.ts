@@ -3,11 +3,11 @@
  * coordinator. The coordinator does not act on the report alone, but probes the service again first (order-runner.ts).
  */
 import type { StrayCopy } from '#src/api/types/doctor.ts';
+import { type Clock, type Millis, pause, waitAtMost } from '#src/base/ports.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import type { SendReport } from '#src/cluster/ledger/publisher.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { type Clock, type Millis, pause, waitAtMost } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';

@@ -1,5 +1,5 @@
 /** Creates the controller for DRBD's calls from the parts of a node. */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import {
@@ -14,7 +14,6 @@ import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import { keepsPower } from '#src/config/fencing/storage-agents.ts';
 import { readPower, readsOn } from '#src/fencing/power-state.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { canMoveExternally } from '#src/resources/migratable.ts';
 import type { ServicePrerequisites } from '#src/resources/node/local-types.ts';
 import type { Watches } from './monitors.ts';

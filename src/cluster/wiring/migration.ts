@@ -1,5 +1,5 @@
 /** Constructs the watches of the migration connections and the CPUs. */
-
+import { type Millis, waitAtMost } from '#src/base/ports.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Guard } from '#src/cluster/base/guard.ts';
@@ -16,7 +16,6 @@ import { createStreamPorts, type StreamPorts } from '#src/cluster/health/stream-
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { deviceObstacles } from '#src/cluster/services/device-obstacles.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
-import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import { hostUri } from '#src/libvirt/host-uri.ts';
 import { virshAt } from '#src/libvirt/virsh.ts';
 import { configuredRoutes, testMigrationTarget } from '#src/preflight/guests/connection.ts';

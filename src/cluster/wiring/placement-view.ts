@@ -1,9 +1,9 @@
 /** Reads the coordinator's reasons for its delays. It ranks every waiting service, which is slow in a large cluster. */
+import { mapInSlices } from '#src/base/time-slices.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import type { Delay, Observations } from '#src/cluster/reporter/view.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
-import { mapInSlices } from '#src/host/time-slices.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 

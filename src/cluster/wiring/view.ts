@@ -1,10 +1,10 @@
 /** Reads the view of reporter/view.ts from the parts of the node. Getters defer the work until a value is used. */
+import type { Clock, Millis } from '#src/base/ports.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { CoreState, Observations } from '#src/cluster/reporter/view.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { fenceDevices } from '#src/fencing/agents/device-list.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
 import { committedLedger, toLedger } from '#src/membership/ledger.ts';
 import type { NodeParts } from './parts.ts';
 import type { PlacementView } from './placement-view.ts';

@@ -3,13 +3,13 @@
  * target, the node that runs the service could no longer reach that host. Also checks that the node addresses on each
  * link can reach each other.
  */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import { ADDRESS_AGENTS, canonicalIp } from '#src/base/address.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
 import { CONTROLLER } from '../fencing/fence-methods.ts';
 import type { DeviceUse } from '../fencing/fence-places.ts';
 import type { ClusterConfig, ResourceConfig } from '../model.ts';
 import type { Place, Problems } from '../reading/problems.ts';
-import { ADDRESS_AGENTS, canonicalIp } from './address.ts';
 
 export interface AddressInput {
   readonly cluster: XmlElement;

@@ -2,14 +2,13 @@
  * `addresses="node1=10.0.0.1 node2=10.0.0.2"` on `<heartbeat>` and `<link>` lists all node addresses on one line. A
  * cman cluster.conf lacks only the addresses, so it can be used without changes to its `<clusternode>` elements.
  */
-
+import { canonicalIp, unusableIp } from '#src/base/address.ts';
+import { suggestion } from '#src/base/suggest.ts';
+import type { Position } from '#src/base/xml/positions.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
-import type { Position } from '#src/config/xml/positions.ts';
 import { isSameNode } from '../node-names.ts';
 import { splitWords } from '../reading/attribute-values.ts';
 import type { Place, Problems } from '../reading/problems.ts';
-import { suggestion } from '../suggest.ts';
-import { canonicalIp, unusableIp } from './address.ts';
 
 export interface ListedAddress {
   readonly node: string;

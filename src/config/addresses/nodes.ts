@@ -1,15 +1,14 @@
 /** Assigns each node one address per link. Host names are never resolved, because DNS may fail along with a node. */
-
+import { canonicalIp, unusableIp } from '#src/base/address.ts';
+import { suggestion } from '#src/base/suggest.ts';
+import type { Position } from '#src/base/xml/positions.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
-import type { Position } from '#src/config/xml/positions.ts';
 import { ADDRESS, ALTNAME } from '../grammar/nodes.ts';
 import type { HeartbeatConfig, NodeAddress } from '../model.ts';
 import { isSameNode } from '../node-names.ts';
 import { type Attributes, readAttributes } from '../reading/attributes.ts';
 import { expectNoChildren } from '../reading/children.ts';
 import type { Problems } from '../reading/problems.ts';
-import { suggestion } from '../suggest.ts';
-import { canonicalIp, unusableIp } from './address.ts';
 import type { ListedAddress } from './lists.ts';
 
 interface AddressDraft {

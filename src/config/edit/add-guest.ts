@@ -1,8 +1,7 @@
 /** Adds a guest to the text of a cluster.xml, preserving its comments, order and formatting. */
-
+import { escaped } from '#src/base/xml/attributes.ts';
+import { type EditedText, editCluster, insertion } from '#src/base/xml/edit.ts';
 import { GUEST_INSIDE } from '#src/config/grammar/services.ts';
-import { escaped } from '#src/config/xml/attributes.ts';
-import { type EditedText, editCluster, insertion } from '#src/config/xml/edit.ts';
 
 export interface NewGuest {
   readonly name: string;

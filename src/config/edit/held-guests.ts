@@ -1,7 +1,7 @@
 /** During a rollback, the `<vm>` element of a guest is a comment in cluster.xml, together with its `Hold`. */
-import { oneLine } from '../safe-text.ts';
-import { HYPHENS } from '../secrets/secret-parts.ts';
-import { readTree } from '../xml/tree.ts';
+import { oneLine } from '#src/base/safe-text.ts';
+import { HYPHENS } from '#src/base/secrets/secret-parts.ts';
+import { readTree } from '#src/base/xml/tree.ts';
 
 const LABEL = 'picket guest restore:';
 const HELD = new RegExp(`<!-- ${LABEL} (.*?) -->`, 'gs');

@@ -1,8 +1,8 @@
 /** Sets the attribute `votes` of nodes in the text of a cluster.xml. */
+import { attributeEdit, attributesOf } from '#src/base/xml/attributes.ts';
+import { type Edit, editCluster } from '#src/base/xml/edit.ts';
+import type { ElementPlace } from '#src/base/xml/places.ts';
 import { isSameNode } from '../node-names.ts';
-import { attributeEdit, attributesOf } from '../xml/attributes.ts';
-import { type Edit, editCluster } from '../xml/edit.ts';
-import type { ElementPlace } from '../xml/places.ts';
 
 /** Gives each of the nodes the default of one vote, or none. */
 export function voteEdits(

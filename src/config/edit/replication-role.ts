@@ -1,5 +1,5 @@
 /** Moves `role="replication"` to another `<link>` in the text of a cluster.xml. */
-import { type Edit, type EditedText, editCluster } from '../xml/edit.ts';
+import { type Edit, type EditedText, editCluster } from '#src/base/xml/edit.ts';
 
 const ATTRIBUTE = /\s+([\w:.-]+)\s*=\s*(?:"([^"]*)"|'([^']*)')/g;
 

@@ -1,8 +1,7 @@
 /** `<fencedevices>` and `<fence_daemon>`: the devices that fence nodes, and the delays before fencing. */
-
+import { durationHelp, parseDuration } from '#src/base/duration.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
-import type { Millis } from '#src/host/ports.ts';
-import { durationHelp, parseDuration } from '../duration.ts';
 import {
   FENCE_ACTIONS,
   FENCE_DAEMON,

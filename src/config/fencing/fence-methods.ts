@@ -1,12 +1,11 @@
 /** A node's `<fence>` and `<unfence>`. Methods are tried in order, and all devices in a method must succeed. */
-
+import { suggestion } from '#src/base/suggest.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { DEVICE, FENCE, METHOD, UNFENCE, UNFENCE_DEVICE } from '../grammar/nodes.ts';
 import type { FenceDevice, FenceMethod } from '../model.ts';
 import { readAttributes } from '../reading/attributes.ts';
 import { expectNoChildren, readChildren, together } from '../reading/children.ts';
 import type { Problems } from '../reading/problems.ts';
-import { suggestion } from '../suggest.ts';
 import {
   type FenceDeviceTemplate,
   readAction,

@@ -1,9 +1,8 @@
 /** `<watchdog>`, and checks for nodes that are fenced by their own watchdog (`<method name="self">`). */
-
+import { formatDuration } from '#src/base/duration.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { DEFAULT_DEADTIME, DEFAULT_WATCHDOG, SLOW_WATCHDOG } from '../defaults.ts';
-import { formatDuration } from '../duration.ts';
 import { WATCHDOG } from '../grammar/watchdog.ts';
 import type { HeartbeatConfig, NodeConfig, QuorumConfig, WatchdogConfig } from '../model.ts';
 import { readAttributes } from '../reading/attributes.ts';

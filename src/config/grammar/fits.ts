@@ -1,6 +1,6 @@
 /** Checks a value against its rule, for attributes whose value need not be parsed. */
-
-import { durationHelp, parseDuration } from '../duration.ts';
+import { durationHelp, parseDuration } from '#src/base/duration.ts';
+import { didYouMean } from '#src/base/suggest.ts';
 import {
   isWhole,
   LONGEST_LABEL,
@@ -9,7 +9,6 @@ import {
   PATTERNS,
   parseFlag,
 } from '../reading/attribute-values.ts';
-import { didYouMean } from '../suggest.ts';
 import type { ValueRule } from './rules.ts';
 
 export interface ValueError {

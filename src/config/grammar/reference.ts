@@ -1,5 +1,5 @@
 /** Generates the tables in docs/cluster-xml.md from the grammar, so that the reference matches the validation. */
-import { formatDuration } from '../duration.ts';
+import { formatDuration } from '#src/base/duration.ts';
 import { BACKUP, VARIABLE } from './backup.ts';
 import { BMC_TIMER } from './bmc-timer.ts';
 import { CLUSTER } from './cluster.ts';

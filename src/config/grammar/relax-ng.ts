@@ -2,7 +2,7 @@
  * The grammar as a RELAX NG schema (https://relaxng.org/spec-20011203.html), for editors and xmllint. It accepts any
  * file without structural errors. Rules that involve more than one element are checked only by Picket.
  */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import { defaultsRule } from '../resources/resource-defaults.ts';
 import { CLUSTER } from './cluster.ts';
 import { COMMON_PATTERNS, pattern } from './relax-ng-values.ts';

@@ -1,5 +1,5 @@
 /** The grammar of a resource type, derived from its agent's metadata. */
-import type { Agent, AgentRegistry, AttributeSpec } from '#src/agents/agent.ts';
+import type { Agent, AgentRegistry, AttributeSpec } from '#src/config/agent.ts';
 import { NAMED_BY, primaryAttribute, TYPES_WITHOUT_AGENT } from '../resources/known-types.ts';
 import {
   type AttributeRule,

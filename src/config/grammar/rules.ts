@@ -2,8 +2,8 @@
  * The building blocks of the cluster.xml grammar: one rule for each element and attribute. Validation, the schema and
  * the reference are all derived from these rules, so they cannot diverge.
  */
-import type { Millis } from '#src/host/ports.ts';
-import type { DurationStyle } from '../duration.ts';
+import type { DurationStyle } from '#src/base/duration.ts';
+import type { Millis } from '#src/base/ports.ts';
 
 export type ValueRule =
   /** Any text, possibly empty. */

@@ -1,9 +1,8 @@
 /** `<heartbeat>`: the heartbeat interval, failure detection timeouts and links. */
-
+import { formatDuration } from '#src/base/duration.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { emptyElement, type XmlElement } from '#src/config/xml/element.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { DEFAULT_DEADTIME, DEFAULT_KEEPALIVE, SLOW_KEEPALIVE } from '../defaults.ts';
-import { formatDuration } from '../duration.ts';
 import { DEFAULT_AUTH, DEFAULT_PORT, HEARTBEAT, LINK, LINK_ROLES } from '../grammar/links.ts';
 import type { ClusterConfig, HeartbeatConfig } from '../model.ts';
 import { type Attributes, readAttributes } from '../reading/attributes.ts';

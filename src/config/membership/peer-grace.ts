@@ -1,5 +1,5 @@
 /** How long to wait after DRBD reports a lost peer before fencing that peer. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 
 /** The minimum time for a link to recover. DRBD retries every 10 s (connect-int) and must get a chance to reconnect. */
 const LEAST_MS: Millis = 15_000;

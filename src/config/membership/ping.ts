@@ -2,9 +2,8 @@
  * `<ping>`: external addresses that a node in a two-node cluster pings to detect whether it is isolated. The result can
  * prevent a node from fencing, but never causes a fence.
  */
-
+import { canonicalIp, unusableIp } from '#src/base/address.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
-import { canonicalIp, unusableIp } from '../addresses/address.ts';
 import { PING } from '../grammar/links.ts';
 import type { NodeConfig, QuorumConfig } from '../model.ts';
 import { readAttributes } from '../reading/attributes.ts';

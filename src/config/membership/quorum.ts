@@ -1,7 +1,6 @@
 /** `<cman>`: votes, the two-node rule, startup behavior, and the policy on loss of quorum. */
-
+import type { Millis } from '#src/base/ports.ts';
 import { emptyElement, type XmlElement } from '#src/config/xml/element.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { CMAN, NO_QUORUM_POLICIES } from '../grammar/links.ts';
 import type { ClusterConfig, NodeConfig, QuorumConfig, WitnessConfig } from '../model.ts';
 import { type Attributes, readAttributes } from '../reading/attributes.ts';

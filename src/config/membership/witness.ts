@@ -1,7 +1,6 @@
 /** `<witness>`: a program on a third host that gives its vote to one partition when the nodes lose contact. */
-
+import { canonicalIp, unusableIp } from '#src/base/address.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
-import { canonicalIp, unusableIp } from '../addresses/address.ts';
 import { DEFAULT_PORT, WITNESS } from '../grammar/links.ts';
 import type { NodeConfig, WitnessConfig } from '../model.ts';
 import { readAttributes } from '../reading/attributes.ts';

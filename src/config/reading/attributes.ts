@@ -1,10 +1,9 @@
 /** Reads the attributes of one element. Validates each one when it is read, and reports unknown ones. */
-
+import { durationHelp, formatDuration, parseDuration } from '#src/base/duration.ts';
+import type { Millis } from '#src/base/ports.ts';
+import { didYouMean, suggestion } from '#src/base/suggest.ts';
 import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
-import type { Millis } from '#src/host/ports.ts';
-import { durationHelp, formatDuration, parseDuration } from '../duration.ts';
 import type { AttributeRule, ElementRule, ValueRule } from '../grammar/rules.ts';
-import { didYouMean, suggestion } from '../suggest.ts';
 import {
   isWhole,
   LONGEST_LABEL,

@@ -1,8 +1,7 @@
 /** Groups the children of an element by name and reports those that are not allowed there. */
-
+import { didYouMean, suggestion } from '#src/base/suggest.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import type { ElementRule } from '../grammar/rules.ts';
-import { didYouMean, suggestion } from '../suggest.ts';
 import { parseFlag } from './attribute-values.ts';
 import type { Problems } from './problems.ts';
 

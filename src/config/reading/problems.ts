@@ -1,6 +1,5 @@
 /** Collects the problems in a file, so that they can all be reported together. */
-
-import type { Position } from '#src/config/xml/positions.ts';
+import type { Position } from '#src/base/xml/positions.ts';
 import type { ConfigProblem } from '../model.ts';
 
 /** An element, or anything else with a position in the file. */

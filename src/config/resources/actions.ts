@@ -1,5 +1,5 @@
 /** `<action name="status" depth="*" interval="30" timeout="10"/>`: overrides the agent's default timing. */
-
+import { didYouMean } from '#src/base/suggest.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { ACTION, CALLED_ACTIONS, UNCALLED_ACTIONS } from '../grammar/services.ts';
 import type { ActionOverride } from '../model.ts';
@@ -7,7 +7,6 @@ import { oneOf } from '../reading/attribute-values.ts';
 import { type Attributes, readAttributes } from '../reading/attributes.ts';
 import { expectNoChildren } from '../reading/children.ts';
 import type { Problems } from '../reading/problems.ts';
-import { didYouMean } from '../suggest.ts';
 
 export function readActions(
   elements: readonly XmlElement[],

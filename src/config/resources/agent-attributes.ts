@@ -1,12 +1,12 @@
 /** Validates a resource's attributes against its agent's metadata. */
-import type { Agent, AttributeSpec } from '#src/agents/agent.ts';
+import { suggestion } from '#src/base/suggest.ts';
+import type { Agent, AttributeSpec } from '#src/config/agent.ts';
 import { valueError } from '../grammar/fits.ts';
 import { primaryOf, valueRuleOf } from '../grammar/resource-rules.ts';
 import { META_ATTRIBUTES } from '../grammar/services.ts';
 import { parseFlag } from '../reading/attribute-values.ts';
 import type { Attributes } from '../reading/attributes.ts';
 import type { Place } from '../reading/problems.ts';
-import { suggestion } from '../suggest.ts';
 import { inherited, type Surroundings } from './inheritance.ts';
 import { sharingHint } from './known-types.ts';
 

@@ -1,5 +1,6 @@
 /** `<resource-defaults>`: default attribute values for all resources of a type. */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import { suggestion } from '#src/base/suggest.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
 import { valueError } from '../grammar/fits.ts';
 import { guestRule, primaryOf, resourceRule } from '../grammar/resource-rules.ts';
@@ -7,7 +8,6 @@ import { type ElementRule, element as rule } from '../grammar/rules.ts';
 import { META_ATTRIBUTES, SERVICE } from '../grammar/services.ts';
 import { expectNoChildren } from '../reading/children.ts';
 import type { Problems } from '../reading/problems.ts';
-import { suggestion } from '../suggest.ts';
 import { TYPES_WITHOUT_AGENT } from './known-types.ts';
 
 /** Default values by canonical type name, not by alias. */

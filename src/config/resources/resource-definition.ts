@@ -1,12 +1,12 @@
 /** Reads one resource definition, in `<resources>` or inside a service, without its inherited attributes. */
-import type { Agent, AgentRegistry } from '#src/agents/agent.ts';
+import { didYouMean, suggestion } from '#src/base/suggest.ts';
+import type { Agent, AgentRegistry } from '#src/config/agent.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { RESOURCE_DEFAULTS } from '../defaults.ts';
 import { primaryOf, resourceNames, resourceRule } from '../grammar/resource-rules.ts';
 import type { ActionOverride } from '../model.ts';
 import { type Attributes, readAttributes } from '../reading/attributes.ts';
 import type { Problems } from '../reading/problems.ts';
-import { didYouMean, suggestion } from '../suggest.ts';
 import { readActions } from './actions.ts';
 import { readAgentAttributes, type UniqueValues } from './agent-attributes.ts';
 import { NAMED_BY, TYPES_WITHOUT_AGENT } from './known-types.ts';

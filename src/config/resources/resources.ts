@@ -1,11 +1,11 @@
 /** Resources, either defined in `<resources>` and used through `ref`, or defined inline. */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import { suggestion } from '#src/base/suggest.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { REFERENCE_RULE } from '../grammar/resource-rules.ts';
 import type { ResourceConfig } from '../model.ts';
 import { type Attributes, readAttributes } from '../reading/attributes.ts';
 import type { Problems } from '../reading/problems.ts';
-import { suggestion } from '../suggest.ts';
 import { mergeActions, readActions } from './actions.ts';
 import { completeAttributes, type UniqueValues } from './agent-attributes.ts';
 import type { Surroundings } from './inheritance.ts';

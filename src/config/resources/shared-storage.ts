@@ -3,7 +3,7 @@
  * method, because the other nodes block until a lost node is confirmed off. With DRBD, every fence method must power
  * off the node.
  */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { keepsPower } from '../fencing/storage-agents.ts';
 import type { ClusterConfig, ResourceConfig } from '../model.ts';

@@ -1,5 +1,5 @@
 /** Removes credentials from the target and the error of a backup, because all users can read the status. */
-import { abridged, oneLine, shortened } from '#src/config/safe-text.ts';
+import { abridged, oneLine, shortened } from '#src/base/safe-text.ts';
 
 const LONGEST_TARGET = 200;
 const LONGEST_ERROR = 300;

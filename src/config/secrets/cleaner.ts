@@ -2,9 +2,9 @@
  * Redacts the contents of a report: known secrets in any encoding, and any value that follows the name of a secret.
  * This is stricter than the daemon's own log, because a report is shared with third parties.
  */
-import { mapTexts } from '#src/config/safe-text.ts';
+import { mapTexts } from '#src/base/safe-text.ts';
+import { isSecretName, MASK, type Part, replaceParts } from '#src/base/secrets/secret-parts.ts';
 import { createRedactor } from './redactor.ts';
-import { isSecretName, MASK, type Part, replaceParts } from './secret-parts.ts';
 import { maskSecrets } from './secrets.ts';
 
 export interface Cleaner {

@@ -3,12 +3,11 @@
  * edited and pushed. Each value returns to its original element, even if that was moved or renamed. An ambiguous match
  * is an error, because a wrong password disables fencing.
  */
-
+import { HYPHENS, MASK, type Part, replaceParts } from '#src/base/secrets/secret-parts.ts';
+import { createLocator } from '#src/base/xml/positions.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import { createProblems } from '#src/config/reading/problems.ts';
-import { createLocator } from '#src/config/xml/positions.ts';
 import { type RawValue, type ScannedText, type StartTag, scanStartTags } from '#src/config/xml/start-tags.ts';
-import { HYPHENS, MASK, type Part, replaceParts } from './secret-parts.ts';
 import { maskComment, partsOfAttribute } from './secrets.ts';
 
 export interface Unmasked {

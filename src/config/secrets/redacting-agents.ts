@@ -2,9 +2,9 @@
  * Wraps resource agents to remove secrets and control characters from their messages. These messages end up in status,
  * the ledger, events and logs, so they are sanitized here, at the source.
  */
-import type { Agent, AgentRegistry, Operation } from '#src/agents/agent.ts';
-import type { Log, LogFields } from '#src/host/ports.ts';
-import { oneLine } from '../safe-text.ts';
+import type { Log, LogFields } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
+import type { Agent, AgentRegistry, Operation } from '#src/config/agent.ts';
 import { createRedactor, type Redactor, secretsAmong } from './redactor.ts';
 import { secretAttributes } from './secrets.ts';
 

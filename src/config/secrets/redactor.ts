@@ -6,10 +6,10 @@
  * eight characters matches only as a whole word, or directly after a short option (`-pabc`). Anything that follows the
  * name of a secret (`passwd=1`, `--token x`) is always redacted.
  */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import { CUT } from '#src/base/safe-text.ts';
+import { MASK, type Part, partsText, replaceParts } from '#src/base/secrets/secret-parts.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { ConfigProblem } from '../model.ts';
-import { CUT } from '../safe-text.ts';
-import { MASK, type Part, partsText, replaceParts } from './secret-parts.ts';
 import { partsOfAttribute, secretAttributes, secretParts } from './secrets.ts';
 
 export interface Redactor {

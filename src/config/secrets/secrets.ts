@@ -1,6 +1,13 @@
 /** Masks the secrets in the text of a cluster.xml so that it can be shown. `masked.ts` restores them. */
-import type { AgentRegistry } from '#src/agents/agent.ts';
-import { isSecretName, MASK, type Part, partsOfComment, partsOfValue, replaceParts } from './secret-parts.ts';
+import {
+  isSecretName,
+  MASK,
+  type Part,
+  partsOfComment,
+  partsOfValue,
+  replaceParts,
+} from '#src/base/secrets/secret-parts.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 
 /** An attribute and its value, also in comments. Matches only at a word start, because a word may be very long. */
 const ATTRIBUTE = /(?<![\w.:-])([\w.:-]+)(\s*=\s*)("[^"]*"|'[^']*')/g;

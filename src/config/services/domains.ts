@@ -1,5 +1,5 @@
 /** `<failoverdomains>`: which nodes may run a service, and which of them are preferred. */
-
+import { suggestion } from '#src/base/suggest.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { FAILOVERDOMAIN, FAILOVERDOMAINNODE, FAILOVERDOMAINS } from '../grammar/services.ts';
 import type { FailoverDomain, NodeConfig, ServiceConfig } from '../model.ts';
@@ -7,7 +7,6 @@ import { readAttributes } from '../reading/attributes.ts';
 import { expectNoChildren, readChildren } from '../reading/children.ts';
 import { readOldFlag } from '../reading/old-flags.ts';
 import type { Problems } from '../reading/problems.ts';
-import { suggestion } from '../suggest.ts';
 import { readFailback } from './failback.ts';
 
 export interface DomainEntry {

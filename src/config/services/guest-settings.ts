@@ -1,9 +1,9 @@
 /** Reads the settings of a guest from cluster.xml, and compares them with a request. */
+import { MASK, partsOfValue, replaceParts } from '#src/base/secrets/secret-parts.ts';
+import { find, readTree } from '#src/base/xml/tree.ts';
 import { GUEST_INSIDE } from '../grammar/services.ts';
 import type { KeptGuest } from '../guests.ts';
 import { splitWords } from '../reading/attribute-values.ts';
-import { MASK, partsOfValue, replaceParts } from '../secrets/secret-parts.ts';
-import { find, readTree } from '../xml/tree.ts';
 
 type Attributes = Readonly<Record<string, string>>;
 

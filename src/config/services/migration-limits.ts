@@ -1,5 +1,5 @@
 /** The built-in limits of live migrations. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 
 /**
  * A last resort for the requests and operations that last as long as a migration or a drain. A migration normally ends

@@ -1,5 +1,5 @@
 /** The message for a service that is not defined in cluster.xml. */
-import { nearest } from '../suggest.ts';
+import { nearest } from '#src/base/suggest.ts';
 
 /** `id` includes the type: `service:web`. */
 export function noSuchService(id: string, services: readonly Named[]): string {

@@ -1,7 +1,6 @@
 /** Checks service relations and required health checks for unknown names and unsatisfiable constraints. */
-
+import { suggestion } from '#src/base/suggest.ts';
 import type { HealthCheck, ServiceConfig } from '../model.ts';
-import { suggestion } from '../suggest.ts';
 import { connect } from './connect.ts';
 import { apartGroups, commonApartGroup } from './keep-apart.ts';
 import { serviceNear } from './no-service.ts';

@@ -1,13 +1,12 @@
 /** `<rm>`: failover domains, resources, services and guests. */
-
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import { canonicalIp, unusableIp } from '#src/base/address.ts';
+import { durationHelp, parseDuration } from '#src/base/duration.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import { resourceNames } from '#src/config/grammar/resource-rules.ts';
 import { element as bareRule } from '#src/config/grammar/rules.ts';
 import { HEALTH, NETWORK_LOSSES, READ_AS, RM } from '#src/config/grammar/services.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
-import { canonicalIp, unusableIp } from '../addresses/address.ts';
 import { RM_DEFAULTS, SERVICE_DEFAULTS } from '../defaults.ts';
-import { durationHelp, parseDuration } from '../duration.ts';
 import { valueError } from '../grammar/fits.ts';
 import { FACTOR } from '../grammar/rules.ts';
 import type { ClusterConfig, HealthCheck, NodeConfig } from '../model.ts';

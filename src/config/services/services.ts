@@ -1,6 +1,6 @@
 /** `<service>` and `<vm>` in `<rm>`: the managed services and their recovery policies. */
-
-import type { Agent } from '#src/agents/agent.ts';
+import { suggestion } from '#src/base/suggest.ts';
+import type { Agent } from '#src/config/agent.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { RESOURCE_DEFAULTS, SERVICE_DEFAULTS } from '../defaults.ts';
 import {
@@ -22,7 +22,6 @@ import { acceptMeta } from '../resources/meta-attributes.ts';
 import { startOrder, withDescendants } from '../resources/order.ts';
 import { isAction } from '../resources/resource-definition.ts';
 import { type ResourceReader, TAKEN_HINT } from '../resources/resources.ts';
-import { suggestion } from '../suggest.ts';
 import type { DomainEntry } from './domains.ts';
 import { readFailback } from './failback.ts';
 

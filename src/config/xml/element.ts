@@ -1,7 +1,6 @@
 /** The parsed XML tree: elements and attributes with their positions. */
-
+import type { Position } from '#src/base/xml/positions.ts';
 import type { Place } from '#src/config/reading/problems.ts';
-import type { Position } from './positions.ts';
 
 export interface XmlAttribute {
   readonly name: string;

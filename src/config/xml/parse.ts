@@ -3,14 +3,14 @@
  * the five predefined entities are expanded, so a file can neither access external data nor exhaust memory.
  */
 import { SaxesParser } from 'saxes';
+import { TOO_LONG_HINT, tooLong } from '#src/base/size.ts';
+import { createLocator, type Position } from '#src/base/xml/positions.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import { createProblems, type Place, type Problems, sortProblems } from '#src/config/reading/problems.ts';
-import { TOO_LONG_HINT, tooLong } from '#src/config/size.ts';
 import { findSyntaxErrors } from '#src/config/xml/syntax-errors/find-syntax-errors.ts';
 import { MAX_SYNTAX_ERRORS, type SyntaxErrors, unhidden } from '#src/config/xml/syntax-errors/notes.ts';
 import { ODD_BLANKS } from '#src/config/xml/syntax-errors/odd-characters.ts';
 import type { XmlElement } from './element.ts';
-import { createLocator, type Position } from './positions.ts';
 import { createTagStack, LimitExceeded, StopParsing, type TagStack } from './tags.ts';
 
 /** A corrupt file would cause one error per character, so only one per line is reported, for up to this many lines. */

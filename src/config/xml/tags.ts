@@ -2,12 +2,11 @@
  * Builds the element tree from parser events and pairs start tags with end tags. The parser stops pairing at the first
  * mismatched end tag. This module continues, so that each mismatch gets its own message.
  */
-
+import { nearest } from '#src/base/suggest.ts';
+import type { Position } from '#src/base/xml/positions.ts';
 import type { Place, Problems } from '#src/config/reading/problems.ts';
-import { nearest } from '#src/config/suggest.ts';
 import { pastedInto } from '#src/config/xml/syntax-errors/odd-characters.ts';
 import type { XmlAttribute, XmlElement } from './element.ts';
-import type { Position } from './positions.ts';
 
 /** The maximum nesting depth. */
 export const XML_DEPTH_LIMIT = 64;

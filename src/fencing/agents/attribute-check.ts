@@ -2,12 +2,11 @@
  * Checks the attributes of fence devices against their agents' metadata, for `picket check`. A problem that makes the
  * agent refuse every call is an error, and any other problem is a warning.
  */
-
+import { isSecretName } from '#src/base/secrets/secret-parts.ts';
+import { didYouMean } from '#src/base/suggest.ts';
 import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
 import { oneOf } from '#src/config/reading/attribute-values.ts';
 import type { Place, Problems } from '#src/config/reading/problems.ts';
-import { isSecretName } from '#src/config/secrets/secret-parts.ts';
-import { didYouMean } from '#src/config/suggest.ts';
 import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
 import {
   asLibraryReads,

@@ -1,5 +1,5 @@
 /** Calls fence devices through their drivers, for single actions, periodic checks and device tests. */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import {
   type AgentAction,
@@ -11,7 +11,6 @@ import {
   logAnswer,
 } from '#src/fencing/drivers/driver.ts';
 import { compatibleDriver, driverOf, rulesOutPassword } from '#src/fencing/drivers/select.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { AgentCatalog } from './catalog.ts';
 import type { ListedDevice } from './device-list.ts';
 import { outagesOf } from './outages.ts';

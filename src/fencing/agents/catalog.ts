@@ -1,8 +1,7 @@
 /** Caches the metadata of each fence agent for the whole daemon, so that a failover does not have to fetch it. */
-
+import { type Millis, waitAtMost } from '#src/base/ports.ts';
 import { logAnswer, type ProgramPorts } from '#src/fencing/drivers/driver.ts';
 import { driverOf } from '#src/fencing/drivers/select.ts';
-import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import { type AgentMetadata, parseMetadata } from './metadata.ts';
 
 export interface AgentCatalog {

@@ -2,14 +2,13 @@
  * Verifies for `picket check` that the fence agents are installed, can confirm a fence and accept the configured
  * attributes. Only `metadata` and `validate-all` are called, so no device is contacted.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { Distribution } from '#src/conditions/packages.ts';
 import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
 import { idleAgent } from '#src/config/fencing/idle-agents.ts';
 import type { Place, Problems } from '#src/config/reading/problems.ts';
 import { logAnswer, type ProgramPorts } from '#src/fencing/drivers/driver.ts';
 import { driverOf, isBuiltIn } from '#src/fencing/drivers/select.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { checkAttributes, givenValue } from './attribute-check.ts';
 import { type AgentDescription, describeAgent } from './catalog.ts';
 import { type AgentMetadata, parameterNames } from './metadata.ts';

@@ -1,10 +1,10 @@
 /** Lists the distinct fence devices of a node, with labels that distinguish the outlets of a power switch. */
+import { sameJson } from '#src/base/json.ts';
 import { CONTROLLER } from '#src/config/fencing/fence-methods.ts';
 import { programOf } from '#src/config/fencing/idle-agents.ts';
 import { powerSource } from '#src/config/fencing/power-sources.ts';
 import type { FenceDevice, FenceMethod, NodeConfig } from '#src/config/model.ts';
 import { driverOf } from '#src/fencing/drivers/select.ts';
-import { sameJson } from '#src/host/json.ts';
 
 export interface ListedDevice {
   /** For example `ipmi_n02`, or `pdu (port 7)` if the node uses several outlets of the device. */

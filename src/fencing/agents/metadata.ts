@@ -1,5 +1,5 @@
 /** Parses the metadata of a fence agent (`action=metadata`), which lists its actions and parameters. */
-import { descendants, find, readTree, type XmlNode } from '#src/config/xml/tree.ts';
+import { descendants, find, readTree, type XmlNode } from '#src/base/xml/tree.ts';
 
 export interface AgentMetadata {
   readonly name: string;

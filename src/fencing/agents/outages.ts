@@ -6,9 +6,9 @@
  * made while a node is only late would fall into that gap, and delay the fence that they are meant to speed up. Such a
  * gap therefore counts only against other early calls, and the fence judges the device by its own calls.
  */
+import type { Clock, Millis } from '#src/base/ports.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import { type AgentAction, type AgentAnswer, isUnreachable } from '#src/fencing/drivers/driver.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
 import { sharesBmc } from './device-list.ts';
 
 /** How long a device must keep reporting "off" after an outage. */

@@ -1,7 +1,6 @@
 /** The packages that provide fence agents and the programs that they call, for `picket check`. */
-
+import { didYouMean } from '#src/base/suggest.ts';
 import { type Distribution, installCommand, parseDistribution } from '#src/conditions/packages.ts';
-import { didYouMean } from '#src/config/suggest.ts';
 import { BUILT_IN } from '#src/fencing/drivers/select.ts';
 import type { AgentMetadata } from './metadata.ts';
 

@@ -1,6 +1,4 @@
 /** The interface between fencing and the protocol of a fence device, and the helpers that all drivers share. */
-
-import type { FenceDevice } from '#src/config/model.ts';
 import type {
   Clock,
   Command,
@@ -13,7 +11,8 @@ import type {
   Millis,
   ProcessId,
   Random,
-} from '#src/host/ports.ts';
+} from '#src/base/ports.ts';
+import type { FenceDevice } from '#src/config/model.ts';
 import type { Identity } from './identity.ts';
 
 export interface FenceDriver {

@@ -2,8 +2,7 @@
  * Keeps a wrong password from locking a BMC account. Some BMCs lock it after three failed logins within a minute, so
  * rejected credentials are not sent again for half a minute. Different credentials are tried immediately.
  */
-
-import { type Clock, type Millis, waitAtMost } from '#src/host/ports.ts';
+import { type Clock, type Millis, waitAtMost } from '#src/base/ports.ts';
 import { CALLED_OFF, type Failed, failed } from './driver.ts';
 
 /** Slightly more than half a minute, so that no minute contains three failed logins. */

@@ -1,9 +1,8 @@
 /** Extracts the cause of a failure from the output of a program, as one line without secrets. */
-
-import { abridged, oneLine } from '#src/config/safe-text.ts';
-import { quotedOutput } from '#src/config/secrets/quoted-output.ts';
+import { abridged, oneLine } from '#src/base/safe-text.ts';
+import { quotedOutput } from '#src/base/secrets/quoted-output.ts';
+import { isSecretName } from '#src/base/secrets/secret-parts.ts';
 import { createRedactor, secretsAmong } from '#src/config/secrets/redactor.ts';
-import { isSecretName } from '#src/config/secrets/secret-parts.ts';
 
 const LONGEST_LINE = 300;
 

@@ -1,7 +1,6 @@
 /** Obtains the password of a device for the built-in drivers. */
-
-import { durationText } from '#src/config/elapsed-time.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { durationText } from '#src/base/elapsed-time.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { type AgentPorts, CALLED_OFF, type Failed, failed, runTool } from './driver.ts';
 import { lastOutput } from './output.ts';
 

@@ -1,6 +1,5 @@
 /** State that a built-in driver keeps between calls. */
-
-import type { Datagrams } from '#src/host/ports.ts';
+import type { Datagrams } from '#src/base/ports.ts';
 
 /**
  * Creates a store with separate entries for each daemon, which is identified by its Datagrams port. Tests and the

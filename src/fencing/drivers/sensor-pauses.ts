@@ -1,6 +1,5 @@
 /** Limits the logins of a sensor reader, because BMCs log each one. */
-
-import type { Clock, Millis } from '#src/host/ports.ts';
+import type { Clock, Millis } from '#src/base/ports.ts';
 
 /** The first pause after a failure. Any IPMI session that the failure left open expires within this time. */
 const AFTER_FAILURE: Millis = 2 * 60_000;

@@ -1,9 +1,8 @@
 /** The real RemoteHost: `picket storage-helper`, started locally or through ssh. */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { parseJson } from '../json.ts';
-import { HostError, type Millis, type Program } from '../ports.ts';
-import { whenEnded } from '../shell.ts';
+import { parseJson } from '#src/base/json.ts';
+import { HostError, type Millis, type Program } from '#src/base/ports.ts';
 import {
   type Exit,
   KEEPALIVE_MS,
@@ -11,7 +10,8 @@ import {
   type RemoteReply,
   type RemoteRequest,
   type RunOptions,
-} from './port.ts';
+} from '#src/base/remote-port.ts';
+import { whenEnded } from '../shell.ts';
 
 /** This includes the time for the operator to enter a password. */
 const REPLY_MS: Millis = 180_000;

@@ -4,11 +4,8 @@ import { open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import { execa } from 'execa';
-import { createFiles } from '../files.ts';
-import { errorCode } from '../host-error.ts';
-import { parseJson } from '../json.ts';
-import { errorMessage } from '../ports.ts';
-import { USUAL_PATH } from '../usual-path.ts';
+import { parseJson } from '#src/base/json.ts';
+import { errorMessage } from '#src/base/ports.ts';
 import {
   CHUNK_BYTES,
   type Exit,
@@ -17,7 +14,10 @@ import {
   type RemoteRequest,
   type RunOptions,
   SILENCE_MS,
-} from './port.ts';
+} from '#src/base/remote-port.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
+import { createFiles } from '../files.ts';
+import { errorCode } from '../host-error.ts';
 
 /** Resolves when the client is gone. The process exits, and releases its lock, only when its last program has exited. */
 export async function serveRemoteHost(): Promise<void> {

@@ -2,7 +2,7 @@
  * Tracks whether the witness can store a vote. A renewal needs no write, so a failed disk would otherwise go unnoticed until
  * a failover needs it.
  */
-import { type Clock, HostError, type Log, type Millis } from '#src/host/ports.ts';
+import { type Clock, HostError, type Log, type Millis } from '#src/base/ports.ts';
 
 export interface DiskCheckDeps {
   readonly clock: Pick<Clock, 'now'>;

@@ -2,7 +2,7 @@
  * Makes replays of the witness protocol ineffective. A request is valid only if it contains the random name that the
  * receiver chose at startup, and a higher sequence number than any earlier request from that incarnation.
  */
-import type { Random } from '#src/host/ports.ts';
+import type { Random } from '#src/base/ports.ts';
 import type { WitnessRequest } from '#src/wire/witness-types.ts';
 
 export interface ReplayGuard {

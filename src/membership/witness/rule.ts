@@ -8,7 +8,7 @@
  * A node uses a granted vote for at most half a lease. When a view takes the vote over from an earlier one, the members
  * that it has dropped may therefore count the vote for that much longer. A fence by timeout allows for this.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';
 import type { Epoch, Member, NodeId } from '#src/wire/types.ts';
 import type { FormerHolder, GrantedBoot, VoteWish } from '#src/wire/witness-types.ts';

@@ -1,7 +1,6 @@
 /** The witness server, which authenticates and decides requests, stores the vote and sends encrypted replies. */
-
-import type { Host, Millis } from '#src/host/ports.ts';
-import { createQueue } from '#src/host/queue.ts';
+import type { Host, Millis } from '#src/base/ports.ts';
+import { createQueue } from '#src/base/queue.ts';
 import { sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
 import { createSealer, type Sealer } from '#src/wire/seal.ts';
 import type { Epoch, NodeId } from '#src/wire/types.ts';

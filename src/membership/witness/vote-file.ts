@@ -1,5 +1,5 @@
 /** The file in which the witness records the view that holds its vote. */
-import type { Files } from '#src/host/ports.ts';
+import type { Files } from '#src/base/ports.ts';
 import { is } from '#src/wire/record-kind.ts';
 import { LaterFormatError, readStored, writeStored } from '#src/wire/stored.ts';
 import type { StoredVote } from './rule.ts';

@@ -1,6 +1,5 @@
 /** Identifies block devices and the devices that they are stacked on. It reads only sysfs and /run, which never hang. */
-
-import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Files, readTextOrEmpty } from '#src/base/ports.ts';
 import { type Fingerprint, volumeId, wwnOf } from './fingerprint.ts';
 
 export interface DiskIdentity {

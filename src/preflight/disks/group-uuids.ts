@@ -1,5 +1,5 @@
 /** Identifies this host's volume groups, even if none of their volumes is active. */
-import type { Clock, Millis } from '#src/host/ports.ts';
+import type { Clock, Millis } from '#src/base/ports.ts';
 import { type AskPorts, askAsRoot } from '../ask-host.ts';
 import { VGS_OPTIONS } from '../volume-groups.ts';
 

@@ -1,6 +1,6 @@
 /** Detects md arrays that the host may have assembled from a guest's disk. Repairing one would write to that disk. */
-import { backingStacks } from '#src/agents/drbd/holders.ts';
-import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Files, readTextOrEmpty } from '#src/base/ports.ts';
+import { backingStacks } from '#src/drbd/holders.ts';
 import { type AskPorts, askForPartialOutput } from '#src/preflight/ask-host.ts';
 
 type Ports = AskPorts & { readonly files: Pick<Files, 'read'> };

@@ -1,8 +1,7 @@
 /** Determines which disk a path refers to on this host, however it is spelled. */
-
 import { type Mount, mountOf, readMounts } from '#src/agents/mapped/mount-table.ts';
-import { isOwnStorage } from '#src/host/own-storage.ts';
-import type { Clock, Commands, Files, Millis } from '#src/host/ports.ts';
+import { isOwnStorage } from '#src/base/own-storage.ts';
+import type { Clock, Commands, Files, Millis } from '#src/base/ports.ts';
 import { SHARED as SHARED_MOUNTS } from '#src/libvirt/image-locks.ts';
 import { runScript } from '#src/libvirt/shell.ts';
 import { blockIdentifier, type DiskIdentity, networkKeys } from './block-identity.ts';

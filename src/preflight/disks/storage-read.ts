@@ -2,8 +2,8 @@
  * Reads one block of each disk in child processes, to find out whether its storage works. The read bypasses the page
  * cache, so a network file system has to ask its server. It takes no lock, and does not update the access time.
  */
-import type { Commands, DiskSpace, Millis, ProcessId } from '#src/host/ports.ts';
-import { USUAL_PATH } from '#src/host/usual-path.ts';
+import type { Commands, DiskSpace, Millis, ProcessId } from '#src/base/ports.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
 
 /** The paths of one storage, which are read in turn, so that at most one process hangs on it. */
 export interface ReadRequest {

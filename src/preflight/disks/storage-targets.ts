@@ -1,9 +1,9 @@
 /** Selects the guests' disks that this node may read now, and groups them by their storage. */
 import { isWithin, type Mount, readMounts } from '#src/agents/mapped/mount-table.ts';
+import { isOwnStorage } from '#src/base/own-storage.ts';
+import type { Files } from '#src/base/ports.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import { isOwnStorage } from '#src/host/own-storage.ts';
-import type { Files } from '#src/host/ports.ts';
 import { type DiskUser, guestOf } from '#src/preflight/disks/conflicts.ts';
 import type { DiskIdentities } from '#src/preflight/disks/identity.ts';
 import { mayProvideAnything } from '#src/preflight/provided.ts';

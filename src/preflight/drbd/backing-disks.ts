@@ -1,12 +1,12 @@
 /** Reads the sector sizes and resync limits of this host's DRBD backing disks, including detached ones. */
+import type { BackingDisk } from '#src/api/types/host-facts.ts';
+import { type LinkSpeedPorts, linkSpeedTo } from '#src/base/link-speed.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import { type LinkSpeedPorts, linkSpeedTo } from '#src/host/link-speed.ts';
+import { blockSizeOf, type DrbdDefinition, parseDefinitions, valuesOf } from '#src/drbd/definitions.ts';
+import { hasLongPeerTimeout } from '#src/drbd/peer-timeout.ts';
+import { resyncLimit } from '#src/drbd/resync-rate.ts';
 import { type AskPorts, ask, askAsRoot, askForPartialOutput } from '#src/preflight/ask-host.ts';
-import type { BackingDisk } from '#src/preflight/host-facts.ts';
-import { blockSizeOf, type DrbdDefinition, parseDefinitions, valuesOf } from './definitions.ts';
-import { hasLongPeerTimeout } from './peer-timeout.ts';
-import { resyncLimit } from './resync-rate.ts';
 
 /** Omits the disks that cannot be opened. Never rejects. */
 export async function backingDisksHere(

@@ -1,6 +1,6 @@
 /** Finds DRBD settings that let data diverge, discard data, or promote a node without Picket. */
+import { type DrbdDefinition, setOption, valuesOf } from '#src/drbd/definitions.ts';
 import { type Complaint, error, warning } from '../requirements.ts';
-import { type DrbdDefinition, setOption, valuesOf } from './definitions.ts';
 import type { DrbdUse } from './use.ts';
 
 type Option = `${string}/${string}`;

@@ -1,11 +1,10 @@
 /** Checks that DRBD consults Picket before it continues without its peer, as described in docs/drbd.md. */
-
-import { formatDuration } from '#src/config/duration.ts';
+import { formatDuration } from '#src/base/duration.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { peerGrace } from '#src/config/membership/peer-grace.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { type DrbdDefinition, setOption, valuesOf } from '#src/drbd/definitions.ts';
 import { firstProgram } from '../command-line.ts';
 import { type Complaint, error, warning } from '../requirements.ts';
-import { type DrbdDefinition, setOption, valuesOf } from './definitions.ts';
 import type { DrbdUse } from './use.ts';
 
 const POLICY = 'resource-and-stonith';

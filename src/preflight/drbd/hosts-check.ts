@@ -1,8 +1,8 @@
 /** Checks that a DRBD resource has copies on exactly the nodes that may run its service, under matching names. */
 import { listed } from '#src/conditions/format.ts';
 import { nodesOfHost } from '#src/config/node-names.ts';
+import { type DrbdDefinition, type DrbdHost, hasCopy } from '#src/drbd/definitions.ts';
 import { type Complaint, error, warning } from '../requirements.ts';
-import { type DrbdDefinition, type DrbdHost, hasCopy } from './definitions.ts';
 import type { DrbdUse, DrbdUseNode } from './use.ts';
 
 /** `isHere` is whether drbdadm assigns the resource to this host; undefined if unknown. */

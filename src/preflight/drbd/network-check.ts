@@ -1,7 +1,7 @@
 /** Detects replication or migration over a bridge, which the guests use for their own traffic. */
+import type { DrbdDefinition } from '#src/drbd/definitions.ts';
 import type { LinkUses } from '../link-use.ts';
 import { type Complaint, warning } from '../requirements.ts';
-import type { DrbdDefinition } from './definitions.ts';
 import type { DrbdUse } from './use.ts';
 
 export function networkComplaints(

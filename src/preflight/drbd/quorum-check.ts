@@ -1,6 +1,6 @@
 /** Checks that DRBD 9's own quorum survives the loss of a copy. DRBD tests it before it calls the fence-peer handler. */
+import { type DrbdDefinition, hasCopy, setOption, valuesOf } from '#src/drbd/definitions.ts';
 import { type Complaint, error } from '#src/preflight/requirements.ts';
-import { type DrbdDefinition, hasCopy, setOption, valuesOf } from './definitions.ts';
 
 export function quorumComplaints(definition: DrbdDefinition): readonly Complaint[] {
   const copies = definition.hosts.filter(hasCopy).length;

@@ -2,8 +2,9 @@
  * Checks this host's DRBD configuration against cluster.xml, and finds other software that interferes with DRBD. The
  * number of programs run does not depend on the number of resources.
  */
+import { didYouMean, suggestion } from '#src/base/suggest.ts';
 import { installCommand } from '#src/conditions/packages.ts';
-import { didYouMean, suggestion } from '#src/config/suggest.ts';
+import { type DrbdDefinition, parseDefinitions, valuesOf } from '#src/drbd/definitions.ts';
 import { type AskPorts, ask, askAsRoot, askDistribution, runAsRoot } from '#src/preflight/ask-host.ts';
 import { firstProgram } from '#src/preflight/command-line.ts';
 import { LIST_ADDRESSES, type LinkUses, parseLinkUses } from '#src/preflight/link-use.ts';
@@ -17,7 +18,6 @@ import {
 } from '#src/preflight/requirements.ts';
 import { isActive, unitStates } from '#src/preflight/unit-states.ts';
 import { dataComplaints } from './data-check.ts';
-import { type DrbdDefinition, parseDefinitions, valuesOf } from './definitions.ts';
 import { fencingComplaints, HANDLERS } from './fencing-check.ts';
 import { hostComplaints, nodesMeant } from './hosts-check.ts';
 import { groupComplaints, lvmComplaints } from './lvm-check.ts';

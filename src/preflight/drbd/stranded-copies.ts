@@ -6,8 +6,14 @@ import { listed } from '#src/conditions/format.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
+import {
+  type DrbdDefinition,
+  type DrbdHost,
+  hasCopy,
+  parseDefinitions,
+  valuesOf,
+} from '#src/drbd/definitions.ts';
 import { type AskPorts, askAsRoot } from '../ask-host.ts';
-import { type DrbdDefinition, type DrbdHost, hasCopy, parseDefinitions, valuesOf } from './definitions.ts';
 import { nodesMeant } from './hosts-check.ts';
 
 export const MOVE_COPIES = 'see "Move the DRBD copies to another node" in docs/runbooks.md';

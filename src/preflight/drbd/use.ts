@@ -1,10 +1,10 @@
 /** How cluster.xml uses a DRBD resource. The DRBD configuration must be consistent with this. */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { Millis } from '#src/base/ports.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { parseFlag } from '#src/config/reading/attribute-values.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { effectiveTiming } from '#src/resources/node/resource-timing.ts';
 
 export interface DrbdUse {

@@ -1,17 +1,17 @@
 /** Tests the connection that a migration opens to the target's libvirt, and suggests how to repair it. */
-import type { MigrationTarget } from '#src/agents/agent.ts';
 import { driverOf } from '#src/agents/vm/driver.ts';
 import { hostOf, isEncrypted, mayTunnel } from '#src/agents/vm/encryption.ts';
 import { type Route, routesTo } from '#src/agents/vm/migrate-command.ts';
 import { hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
+import type { PeerReach } from '#src/api/types/guest-checks.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { legacy } from '#src/conditions/legacy.ts';
 import { run } from '#src/conditions/step.ts';
 import { migrationAddresses } from '#src/config/addresses/migration.ts';
+import type { MigrationTarget } from '#src/config/agent.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { type Answer, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
-import type { PeerReach } from './guest-types.ts';
 
 export type ConnectionTest = Omit<PeerReach, 'node' | 'blocked'>;
 

@@ -2,9 +2,9 @@
  * Has the local libvirt validate and complete a definition, without changing the guest. libvirt has no dry run, so the
  * text is defined under another name and UUID, read back, and undefined. That copy never starts.
  */
-import { escaped } from '#src/config/xml/attributes.ts';
-import { readTree } from '#src/config/xml/tree.ts';
-import type { Files } from '#src/host/ports.ts';
+import type { Files } from '#src/base/ports.ts';
+import { escaped } from '#src/base/xml/attributes.ts';
+import { readTree } from '#src/base/xml/tree.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import type { Answer, Virsh } from '#src/libvirt/virsh.ts';
 import type { Provided } from '../provided.ts';

@@ -1,7 +1,7 @@
 /** Implements `guest-devices`, which reports the disks and addresses of a guest in the local libvirt. */
-import { canonicalIp } from '#src/config/addresses/address.ts';
+import { canonicalIp } from '#src/base/address.ts';
+import { find, readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
-import { find, readTree, type XmlNode } from '#src/config/xml/tree.ts';
 import { diskOf, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { QUERY_MS, VIRSH_ENVIRONMENT } from '#src/libvirt/virsh.ts';
 import { type GuestPorts, libvirtOf, readGuest } from './local-definition.ts';

@@ -2,12 +2,12 @@
  * Checks that a guest's disks exist on this host, and identifies them. The same path may refer to different disks on
  * two hosts, so disks are identified by their LUN, logical volume or DRBD resource.
  */
-import type { Commands, Files, HostError, Millis } from '#src/host/ports.ts';
+import { error, type GuestFinding, type HostDisk, unverified } from '#src/api/types/guest-checks.ts';
+import type { Commands, Files, HostError, Millis } from '#src/base/ports.ts';
 import type { DomainDefinition, DomainDisk } from '#src/libvirt/domain-xml.ts';
 import { MEDIA_DIRECTORY } from '#src/libvirt/host-paths.ts';
 import { lockKindOn, SHARED } from '#src/libvirt/image-locks.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
-import { error, type GuestFinding, type HostDisk, unverified } from './guest-types.ts';
 
 export interface HostPorts {
   readonly commands: Pick<Commands, 'run'>;

@@ -2,8 +2,7 @@
  * Reads and writes the UEFI variables and the emulated TPM of a guest. libvirt keeps both in files on the host, and
  * silently creates empty ones on a host that lacks them.
  */
-
-import { type Commands, type Millis, OUTPUT_LIMIT } from '#src/host/ports.ts';
+import { type Commands, type Millis, OUTPUT_LIMIT } from '#src/base/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { SHARED } from '#src/libvirt/image-locks.ts';
 import { runScript } from '#src/libvirt/shell.ts';

@@ -1,7 +1,13 @@
 /** Checks whether this host has the disks, files, networks and memory that a guest needs. */
-
+import {
+  error,
+  type FitQuestion,
+  type GuestFinding,
+  unverified,
+  warning,
+} from '#src/api/types/guest-checks.ts';
+import { readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { readTree, type XmlNode } from '#src/config/xml/tree.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { unmonitoredNetworks } from '#src/libvirt/guest-interfaces.ts';
 import { hostUri, isXenHost } from '#src/libvirt/host-uri.ts';
@@ -14,7 +20,6 @@ import { inspectBackingFiles } from './backing-files.ts';
 import { configuredRoutes } from './connection.ts';
 import { accessFindings } from './disk-access.ts';
 import { type DisksHere, disksHere, type HostPorts, isOn } from './disk-check.ts';
-import { error, type FitQuestion, type GuestFinding, unverified, warning } from './guest-types.ts';
 import { stateFindings } from './host-bound-state.ts';
 import { readOnlyPaths } from './host-obstacles.ts';
 import { type Inspected, inspectResources } from './host-resources.ts';

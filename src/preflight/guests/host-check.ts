@@ -1,12 +1,11 @@
 /** Finds host settings that endanger guests, such as a missing libvirt hook or a unit that starts guests at boot. */
-
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
+import type { Commands, Files } from '#src/base/ports.ts';
 import { advise } from '#src/conditions/advise.ts';
-import type { Commands, Files } from '#src/host/ports.ts';
 import { isXenHost } from '#src/libvirt/host-uri.ts';
 import { libvirtDaemon } from '#src/libvirt/units.ts';
 import type { Complaint } from '../requirements.ts';
 import { guestStarter } from '../units.ts';
-import type { GuestFinding } from './guest-types.ts';
 
 const HOOKS = '/etc/libvirt/hooks';
 /** Must match the version in packaging/libvirt/picket. */

@@ -1,6 +1,6 @@
 /** Lists and identifies what a guest takes from its host by a name that can mean another device on another host. */
-import { find, memoized, readTree, type XmlNode } from '#src/config/xml/tree.ts';
-import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Files, readTextOrEmpty } from '#src/base/ports.ts';
+import { find, memoized, readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import { writtenSources } from '#src/libvirt/disk-uses.ts';
 import { hostPathsOf } from '#src/libvirt/host-paths.ts';
 import { type Fingerprint, wwnOf } from '../disks/fingerprint.ts';

@@ -1,14 +1,14 @@
 /** Checks what a stand-in must not take and what has no fixed path: USB devices, huge pages, swtpm and addresses. */
-import { canonicalIp } from '#src/config/addresses/address.ts';
-import { find, type XmlNode } from '#src/config/xml/tree.ts';
-import { readTextOrEmpty } from '#src/host/ports.ts';
+import { error, type GuestFinding, unverified } from '#src/api/types/guest-checks.ts';
+import { canonicalIp } from '#src/base/address.ts';
+import { readTextOrEmpty } from '#src/base/ports.ts';
+import { find, type XmlNode } from '#src/base/xml/tree.ts';
 import { memoryOf } from '#src/libvirt/domain-xml.ts';
 import { hostPathsOf, isOptional } from '#src/libvirt/host-paths.ts';
 import { ask } from '../ask-host.ts';
 import { inspectPaths } from '../paths.ts';
 import type { Provided } from '../provided.ts';
 import type { HostPorts } from './disk-check.ts';
-import { error, type GuestFinding, unverified } from './guest-types.ts';
 
 export interface Inspected {
   readonly findings: readonly GuestFinding[];

@@ -1,11 +1,10 @@
 /** Implements `guests-here`, which lists the guests in the local libvirt and their states. */
-
-import type { Files } from '#src/host/ports.ts';
+import type { HostGuest, HostGuests } from '#src/api/types/guest-checks.ts';
+import type { Files } from '#src/base/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { hostUri } from '#src/libvirt/host-uri.ts';
 import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import { type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
-import type { HostGuest, HostGuests } from './guest-types.ts';
 
 /** Maximum number of guests to report. */
 const MAX_GUESTS = 500;

@@ -1,11 +1,11 @@
 /** Determines the bandwidth that migrations off this node get, so that every member can estimate their duration. */
-import type { MigrationTarget } from '#src/agents/agent.ts';
 import { budgetOf, migrationBudget } from '#src/agents/vm/bandwidth.ts';
 import { driverOf } from '#src/agents/vm/driver.ts';
 import { routesTo } from '#src/agents/vm/migrate-command.ts';
 import { migrationSettings } from '#src/agents/vm/settings.ts';
+import type { LinkSpeedPorts } from '#src/base/link-speed.ts';
+import type { MigrationTarget } from '#src/config/agent.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
-import type { LinkSpeedPorts } from '#src/host/link-speed.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 
 /** The link that an estimate assumes if the speed is unknown. */

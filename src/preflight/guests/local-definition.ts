@@ -1,6 +1,6 @@
 /** Reads a guest's definition and state from the local libvirt, and defines guests. */
 import { guestSettings, hypervisorUri } from '#src/agents/vm/settings.ts';
-import type { Files, Millis } from '#src/host/ports.ts';
+import type { Files, Millis } from '#src/base/ports.ts';
 import { hostUri } from '#src/libvirt/host-uri.ts';
 import { isAbsent } from '#src/libvirt/refusal.ts';
 import { type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';

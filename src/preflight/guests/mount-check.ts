@@ -1,9 +1,9 @@
 /** Replaces the findings about a guest's files with their common cause, if that is a missing mount. */
+import { error, type GuestFinding } from '#src/api/types/guest-checks.ts';
 import type { DomainDefinition } from '#src/libvirt/domain-xml.ts';
 import type { AskPorts } from '../ask-host.ts';
 import { missingMounts } from '../mounts.ts';
 import { inspectPaths } from '../paths.ts';
-import { error, type GuestFinding } from './guest-types.ts';
 
 /** `images` lists the paths of the disks and their backing files. Never rejects. */
 export async function withMissingMounts(

@@ -1,6 +1,6 @@
 /** Observes what decides whether QEMU can open a path, with the same few processes for any number of guests. */
 import { mountOf, readMounts } from '#src/agents/mapped/mount-table.ts';
-import type { Files } from '#src/host/ports.ts';
+import type { Files } from '#src/base/ports.ts';
 import { askForPartialOutput } from '#src/preflight/ask-host.ts';
 import type { HostPorts } from '#src/preflight/guests/disk-check.ts';
 import { inspectPaths } from '#src/preflight/paths.ts';

@@ -1,6 +1,6 @@
 /** Removes the stand-in of a trial start, and its files. The core does this too, for a trial that was interrupted. */
-import type { Cancel, Commands, Files, Millis } from '#src/host/ports.ts';
-import { createQueue, type Queue } from '#src/host/queue.ts';
+import type { Cancel, Commands, Files, Millis } from '#src/base/ports.ts';
+import { createQueue, type Queue } from '#src/base/queue.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { isAbsent, isOff } from '#src/libvirt/refusal.ts';
 import { runScript } from '#src/libvirt/shell.ts';

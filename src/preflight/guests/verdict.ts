@@ -2,10 +2,6 @@
  * Derives where a guest can start and migrate, whether it is managed or not. If a node publishes its findings about the
  * guest, only those and the faults of the migrations are errors, so the verdict agrees with the status.
  */
-import { commonCpuRemedy, lacksFeatures } from '#src/conditions/cpu-text.ts';
-import { nearest } from '#src/config/suggest.ts';
-import { compareHosts } from './comparison.ts';
-import { connectionFault } from './connection.ts';
 import {
   asWarning,
   error,
@@ -19,7 +15,11 @@ import {
   type HostGuests,
   nameConflicts,
   warning,
-} from './guest-types.ts';
+} from '#src/api/types/guest-checks.ts';
+import { nearest } from '#src/base/suggest.ts';
+import { commonCpuRemedy, lacksFeatures } from '#src/conditions/cpu-text.ts';
+import { compareHosts } from './comparison.ts';
+import { connectionFault } from './connection.ts';
 
 /** The guests of one node, or `problem` if it did not respond. */
 export interface NodeGuests extends HostGuests, Pick<NodeFits, 'absence'> {

@@ -1,7 +1,7 @@
 /** How cluster.xml uses shared storage that depends on the kernel's lock manager. */
-import type { AgentRegistry } from '#src/agents/agent.ts';
 import { given, parametersOf } from '#src/agents/mapped/mapped-type.ts';
 import { TABLES } from '#src/agents/rgmanager-types.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';

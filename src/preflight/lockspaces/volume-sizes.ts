@@ -1,6 +1,6 @@
 /** Reads the sizes of the shared volumes that are in use on this host. It reads only sysfs, so it takes no cluster lock. */
-import { type Files, HostError } from '#src/host/ports.ts';
-import type { SharedVolume } from '#src/preflight/host-facts.ts';
+import type { SharedVolume } from '#src/api/types/host-facts.ts';
+import { type Files, HostError } from '#src/base/ports.ts';
 
 const LOCKSPACES = '/sys/kernel/dlm';
 const GFS2 = '/sys/fs/gfs2';

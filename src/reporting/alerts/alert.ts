@@ -1,5 +1,5 @@
 /** One message about the problems of the cluster, before it is formatted for a target. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 
 export type AlertSeverity = 'critical' | 'warning';
 

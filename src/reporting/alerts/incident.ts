@@ -2,8 +2,8 @@
  * Decides whether a target is due an alert, by comparing the current problems with what the target has received. No
  * alert is ever queued, so a retry always reports the current state. An outage is current until it is reported.
  */
+import type { Millis } from '#src/base/ports.ts';
 import type { Announced, Problem } from '#src/cluster/base/alert-report.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Alert, AlertSeverity } from './alert.ts';
 import { isPastOutage, seriesOf } from './occurrences.ts';
 

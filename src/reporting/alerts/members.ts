@@ -3,10 +3,9 @@
  * is not used, because alerts matter most when it cannot be written, and a coordinator of an older release would refuse
  * the record.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { AlertReport } from '#src/cluster/base/alert-report.ts';
 import { type StoredWarning, warningsOf } from '#src/cluster/ledger/warning-records.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { sameMember } from '#src/membership/epoch.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
 import type { PartContext } from '../part.ts';

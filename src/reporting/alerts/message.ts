@@ -1,7 +1,7 @@
 /** Composes the alert that is due: the cause comes first, and the same problem of many services is listed once. */
+import { duration } from '#src/base/elapsed-time.ts';
 import type { Problem } from '#src/cluster/base/alert-report.ts';
 import { firstOf } from '#src/conditions/format.ts';
-import { duration } from '#src/config/elapsed-time.ts';
 import type { Alert, AlertProblem, AlertSeverity } from './alert.ts';
 import type { Due } from './incident.ts';
 import { isPastOutage } from './occurrences.ts';

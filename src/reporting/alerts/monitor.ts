@@ -2,13 +2,12 @@
  * Sends alerts and pings. Every node evaluates its status and shares its problems with the other members. The member with
  * the lowest ID sends, and the next one takes over if that fails. A node without a view acts alone.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { AlertReport, Problem } from '#src/cluster/base/alert-report.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { targetName, targetsOf } from '#src/config/alerts.ts';
 import type { AlertTarget, PingTarget } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Part, PartContext } from '../part.ts';
 import { deliver, ping } from './channels/deliver.ts';
 import type { ChannelFailure } from './channels/transport.ts';

@@ -5,15 +5,14 @@
  * Only the coordinator sends the events that derive from the ledger, so a lost node causes a single notification. Each
  * node sends its own local events.
  */
-
 import type { ClusterEvent } from '#src/api/types/status.ts';
+import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import { type Code, concerns, condition, isCode } from '#src/conditions/catalog.ts';
 import { EVENTS, type EventName } from '#src/conditions/events/catalog.ts';
 import { endingText } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NotifyConfig } from '#src/config/model.ts';
 import { shownUrl } from '#src/config/notify.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { Part, PartContext } from '../part.ts';
 import { type ChannelPorts, type Delivery, jsonLine, request, runProgram } from './channels/transport.ts';
 

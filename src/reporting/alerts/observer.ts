@@ -1,16 +1,15 @@
 /** Collects this node's problems in each round, from its status and from recent events. */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { Problem } from '#src/cluster/base/alert-report.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
+import { TRANSITION_MS } from '#src/views/planned-work.ts';
 import type { Part, PartContext } from '../part.ts';
 import { observed as asProblem, blackout, daemonCrash, OCCURRENCE_MS } from './occurrences.ts';
 import { createOutages } from './outages.ts';
-import { TRANSITION_MS } from './planned-work.ts';
 import { type Observed, problemsOf } from './problems.ts';
 import { FORGET_MS, type Histories, type History, settle } from './settling.ts';
 import { blackoutBefore, wasStoppedCleanly } from './start-up.ts';

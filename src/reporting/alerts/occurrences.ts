@@ -3,8 +3,8 @@
  * warning for a short time. An outage, in which services were down, also lasts until it is reported (outages.ts).
  */
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { aftermath, failoverLine } from '#src/conditions/derived/failover.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
+import { aftermath, failoverLine } from '#src/views/derived/failover.ts';
 import type { Observed } from './problems.ts';
 
 /** This exceeds the settling time of a warning. */

@@ -3,9 +3,9 @@
  * while this part or the daemon restarts.
  */
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { fenceRecords } from '#src/cluster/ledger/records.ts';
 import { dayAndTime } from '#src/conditions/times.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { PartContext } from '../part.ts';
 import { hasReported } from './incident.ts';
 import * as occurrences from './occurrences.ts';

@@ -1,7 +1,7 @@
 /** Pings one dead man's switch, for as long as the cluster works or can report that it does not. */
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { PingTarget } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { ChannelFailure } from './channels/transport.ts';
 import { mayHideProblems } from './incident.ts';
 import type { Round } from './recipient.ts';

@@ -1,18 +1,17 @@
 /** Converts a status document to the problems that alerts report. They include everything that `status --check` reports. */
-
+import type { State } from '#src/api/state-condition.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
+import { abridged } from '#src/base/safe-text.ts';
 import type { Problem } from '#src/cluster/base/alert-report.ts';
 import { hasCode, isClusterWide, isCritical } from '#src/conditions/catalog.ts';
-import { decisive } from '#src/conditions/derived/decisive.ts';
-import type { State } from '#src/conditions/derived/state.ts';
-import { explains } from '#src/conditions/derived/states.ts';
 import { mentions } from '#src/conditions/format.ts';
 import { waitsOf } from '#src/conditions/legacy.ts';
 import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
 import type { Area, Condition, Ending } from '#src/conditions/types.ts';
-import { abridged } from '#src/config/safe-text.ts';
-import type { Millis } from '#src/host/ports.ts';
-import { type Intentions, toleranceOf } from './planned-work.ts';
+import { decisive } from '#src/views/derived/decisive.ts';
+import { explains } from '#src/views/derived/states.ts';
+import { type Intentions, toleranceOf } from '#src/views/planned-work.ts';
 
 /** A problem in one status document, before its duration is known. */
 export interface Observed extends Omit<Problem, 'since' | 'isSettled' | 'isExpected'> {

@@ -1,8 +1,8 @@
 /** Sends the alerts for one target. One delivery is in progress at a time, and a failed one is retried until it is obsolete. */
+import type { Millis } from '#src/base/ports.ts';
 import type { Announced, Problem } from '#src/cluster/base/alert-report.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { AlertTarget } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Alert } from './alert.ts';
 import type { ChannelFailure } from './channels/transport.ts';
 import { type Due, dueAlert, hasReported, holdOf, mayHideProblems } from './incident.ts';

@@ -1,6 +1,6 @@
 /** Measures how long each problem has lasted. It counts rounds, so neither a stall nor a clock step settles a problem. */
+import type { Millis } from '#src/base/ports.ts';
 import type { Problem } from '#src/cluster/base/alert-report.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Observed } from './problems.ts';
 
 export const ROUND_MS: Millis = 5_000;

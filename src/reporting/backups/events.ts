@@ -1,7 +1,7 @@
 /** The events for changes to the records of backups. */
+import { duration } from '#src/base/elapsed-time.ts';
+import { sameJson } from '#src/base/json.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
-import { duration } from '#src/config/elapsed-time.ts';
-import { sameJson } from '#src/host/json.ts';
 import type { LedgerRecord, NodeId } from '#src/membership/types.ts';
 import { type GuestBackups, readBackups, type Schedule } from './records.ts';
 

@@ -1,7 +1,7 @@
 /** How updates change the backup records. An update may be applied twice, because its confirmation can be lost. */
+import type { Millis } from '#src/base/ports.ts';
 import type { BackupRun, BackupUpdate, Period } from '#src/cluster/base/backup-update.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Backups, GuestBackups, Schedule, ScheduledGuest } from './records.ts';
 
 type Update<Kind extends BackupUpdate['kind']> = Extract<BackupUpdate, { readonly kind: Kind }>;

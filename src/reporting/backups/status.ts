@@ -1,9 +1,9 @@
 /** Derives the backups in the status, and their warnings, from the records. Every member derives the same. */
 import type { BackupScheduleStatus, BackupsStatus, GuestBackupStatus } from '#src/api/types/backups.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Backups, Schedule } from './records.ts';
 import { type Activity, isMissed, isOverdue, type Services, withoutRemovedGuests } from './rules.ts';
 

@@ -1,12 +1,11 @@
 /** The coordinator's part: stores the members' updates, and removes the records of removed guests and ended schedules. */
-
+import { sameJson } from '#src/base/json.ts';
 import type { BackupUpdate } from '#src/cluster/base/backup-update.ts';
 import type { ReplyOf } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { CLUSTER_ID, isBackupKey, readClusterId } from '#src/cluster/ledger/reporting-keys.ts';
 import { heldGuests } from '#src/config/edit/held-guests.ts';
-import { sameJson } from '#src/host/json.ts';
 import { changedKeys } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import type { PartContext } from '../part.ts';

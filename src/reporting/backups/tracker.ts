@@ -2,7 +2,8 @@
  * Tracks the backups that commands perform. The ledger gets only starts and results, and a command repeats a report that
  * cannot be stored. While a backup runs, every member polls its node. A backup excludes no other operation.
  */
-
+import { sameJson } from '#src/base/json.ts';
+import type { Cancel, Millis } from '#src/base/ports.ts';
 import type { BackupRun, BackupUpdate } from '#src/cluster/base/backup-update.ts';
 import type { ReplyOf } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
@@ -14,8 +15,6 @@ import { omittedGuests } from '#src/config/backup.ts';
 import { type HeldGuest, heldGuests } from '#src/config/edit/held-guests.ts';
 import { withDescendants } from '#src/config/resources/order.ts';
 import { publicError, publicTarget } from '#src/config/secrets/backup-credentials.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import type { Part, PartContext } from '../part.ts';

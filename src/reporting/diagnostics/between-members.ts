@@ -1,9 +1,9 @@
 /** The inspections of the clocks and of the storage ports, which each need a second member. */
 import type { ClockDifference, PortReport, PortTest } from '#src/api/types/doctor.ts';
+import { isBlocked } from '#src/base/ports.ts';
 import { MAX_SKEW_MS } from '#src/cluster/health/peer-warnings.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { isBlocked } from '#src/host/ports.ts';
 import { clocksDiffer, type HostProblem } from '#src/preflight/host-problems.ts';
 import type { PartContext } from '../part.ts';
 import type { InspectionRules } from './inspection.ts';

@@ -2,10 +2,12 @@
  * The daemon side of `picket doctor`, available on any member. Every member repeats its inspections, publishes the
  * resulting conditions, and reports its status and the facts about its host.
  */
-
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { ClockDifference, DoctorNode, MemberLook, PortTest } from '#src/api/types/doctor.ts';
+import type { NeededPort } from '#src/api/types/host-facts.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { type Millis, pause, waitAtMost } from '#src/base/ports.ts';
+import { mapTexts } from '#src/base/safe-text.ts';
 import type { PortReply } from '#src/cluster/base/call-schemas.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import { HOST_CHECK_MS } from '#src/cluster/config/host-check.ts';
@@ -13,11 +15,8 @@ import { detectFirewall } from '#src/cluster/health/firewall.ts';
 import { createPortResponder } from '#src/cluster/health/port-tests.ts';
 import type { Area } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import { mapTexts } from '#src/config/safe-text.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
-import { type Millis, pause, waitAtMost } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import type { NeededPort } from '#src/preflight/host-facts.ts';
 import { clocksDiffer } from '#src/preflight/host-problems.ts';
 import type { PartContext } from '../part.ts';
 import { blockedStoragePorts } from './between-members.ts';

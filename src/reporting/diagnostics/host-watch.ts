@@ -1,23 +1,20 @@
 /** Lists the inspections of this host. They run at long intervals, and immediately for `picket doctor`. */
-
 import type { ClockDifference, KeyFacts, MemberLook } from '#src/api/types/doctor.ts';
+import type { HostFacts } from '#src/api/types/host-facts.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { type Millis, waitAtMost } from '#src/base/ports.ts';
+import { mapTexts } from '#src/base/safe-text.ts';
 import type { HostSummary } from '#src/cluster/base/call-schemas.ts';
 import type { ArgumentOf, CallHandlers } from '#src/cluster/base/calls.ts';
 import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import { HOST_CHECK_MS } from '#src/cluster/config/host-check.ts';
 import type { Actions } from '#src/cluster/reporter/contract.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
-import { decisive } from '#src/conditions/derived/decisive.ts';
-import { errorsOf } from '#src/conditions/derived/errors.ts';
 import { run } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import { mapTexts } from '#src/config/safe-text.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
-import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import { peersCutOffBy } from '#src/membership/key-rotation.ts';
-import type { HostFacts } from '#src/preflight/host-facts.ts';
 import {
   failedCheck,
   type HostProblem,
@@ -29,6 +26,8 @@ import {
   systemProblems,
 } from '#src/preflight/host-problems.ts';
 import { diskDifferences, drbdProblems } from '#src/preflight/storage-problems.ts';
+import { decisive } from '#src/views/derived/decisive.ts';
+import { errorsOf } from '#src/views/derived/errors.ts';
 import type { PartContext } from '../part.ts';
 import { clockProblems, portRules } from './between-members.ts';
 import { CONFIRM_MS, createInspection, type Inspection, type InspectionRules } from './inspection.ts';

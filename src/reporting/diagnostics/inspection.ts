@@ -1,7 +1,7 @@
 /** One periodic inspection of the host: its schedule, its latest facts, and the conditions that follow from them. */
+import { type Clock, type Millis, waitAtMost } from '#src/base/ports.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { type Clock, type Millis, waitAtMost } from '#src/host/ports.ts';
 import type { HostProblem } from '#src/preflight/host-problems.ts';
 import type { Memo } from '../part.ts';
 

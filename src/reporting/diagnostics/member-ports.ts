@@ -1,8 +1,8 @@
 /** Directs the test of the TCP ports between the current members. */
 import type { PortReport } from '#src/api/types/doctor.ts';
+import type { Address } from '#src/base/ports.ts';
 import type { PortReply, PortRequest } from '#src/cluster/base/call-schemas.ts';
 import { testPorts } from '#src/cluster/health/port-tests.ts';
-import type { Address } from '#src/host/ports.ts';
 import type { PartContext } from '../part.ts';
 
 /** `only` limits the test to those ports. It then opens no listener, which could make the start of a service fail. */

@@ -1,6 +1,5 @@
 /** The reporting part behind the inspections of the host, `picket doctor`, `picket report` and `picket notify test`. */
-
-import { type Millis, waitAtMost } from '#src/host/ports.ts';
+import { type Millis, waitAtMost } from '#src/base/ports.ts';
 import type { Part, PartContext } from '../part.ts';
 import { createNodeDoctor } from './doctor.ts';
 import { createHostWatch } from './host-watch.ts';

@@ -2,12 +2,11 @@
  * Serves this host's part of a report, and fetches the parts of other members. A separate process collects one part at
  * a time. Parts are transferred in chunks, so that no message is large enough to delay others.
  */
-
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { ReportAnswer, ReportRequest } from '#src/api/types/report.ts';
+import { type Cancel, type Clock, type Millis, pause } from '#src/base/ports.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { type Cancel, type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { PartContext } from '../part.ts';
 
 export interface ReportExchangeDeps {

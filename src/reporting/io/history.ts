@@ -1,5 +1,5 @@
 /** Decides when the errors and the pending requests of a guest are a fault, and when that fault has ended. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { LiveDisk, Pending } from './pending.ts';
 
 /** Durations are counted in rounds, so that a stall of this process is not mistaken for one of a guest. */

@@ -1,11 +1,11 @@
 /** The reporting part that detects failed and stalled disk requests of the KVM guests on this node. */
+import { type Cancel, type Millis, readTextOrEmpty } from '#src/base/ports.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { storageFaultOf } from '#src/cluster/ledger/storage-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import { type Cancel, type Millis, readTextOrEmpty } from '#src/host/ports.ts';
 import { IO_ERRORS, subscribe } from '#src/libvirt/domain-events.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { type Virsh, virshAt } from '#src/libvirt/virsh.ts';

@@ -2,9 +2,9 @@
  * Finds the disk requests that a guest is waiting for. libvirt counts only completed requests, so its statistics cannot
  * distinguish a stalled guest from an idle one.
  */
-import { find, memoized, readTree, type XmlNode } from '#src/config/xml/tree.ts';
-import { type Commands, type Files, type Millis, readTextOrEmpty } from '#src/host/ports.ts';
-import { USUAL_PATH } from '#src/host/usual-path.ts';
+import { type Commands, type Files, type Millis, readTextOrEmpty } from '#src/base/ports.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
+import { find, memoized, readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 
 export interface LiveDisk {

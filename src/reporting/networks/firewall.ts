@@ -2,7 +2,7 @@
  * Reads the host's firewall after it has dropped a probe. Rules for certain addresses or ports may still pass the guests'
  * packets, so only a firewall without such exceptions proves that the guests are cut off.
  */
-import { OUTPUT_LIMIT } from '#src/host/ports.ts';
+import { OUTPUT_LIMIT } from '#src/base/ports.ts';
 import { type AskPorts, ask } from '#src/preflight/ask-host.ts';
 
 /** The rules of each chain in the syntax of nft, including the line that declares its hook and policy. */

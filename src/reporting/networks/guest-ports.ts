@@ -2,11 +2,11 @@
  * Detects a fault of one guest's port, which the probes do not pass. A bridge refreshes the sender's address for each frame
  * that it accepts. If a guest sends frames and no address is refreshed, a filter has therefore dropped all of them.
  */
+import { type Millis, type PortActivity, readTextOrEmpty } from '#src/base/ports.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import { type Millis, type PortActivity, readTextOrEmpty } from '#src/host/ports.ts';
 import type { PartContext } from '../part.ts';
 
 export interface GuestPortWatch {

@@ -1,6 +1,6 @@
 /** Lists the addresses that may respond on a guests' network, and thereby show which host is still connected to it. */
+import { type Files, readTextOrEmpty } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 export interface Neighbor {

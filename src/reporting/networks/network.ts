@@ -1,7 +1,7 @@
 /** Keeps a port on one guests' bridge, and confirms each verdict about it over several rounds. */
+import type { Millis, PortActivity, Tap, Taps } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import type { ProbeReport } from '#src/cluster/base/probe-report.ts';
-import { oneLine } from '#src/config/safe-text.ts';
-import type { Millis, PortActivity, Tap, Taps } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { judge, type Verdict } from './judge.ts';
 import type { Neighbor } from './neighbors.ts';

@@ -2,12 +2,12 @@
  * The reporting part that sends probes through the guests' networks. While the probes pass, the nodes exchange nothing
  * else. Otherwise they compare their observations over the cluster's links, and cluster/health/uplink-watch.ts gets the result.
  */
+import { sameJson } from '#src/base/json.ts';
+import type { Millis, Taps } from '#src/base/ports.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import type { ProbeFinding, ProbeReport } from '#src/cluster/base/probe-report.ts';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { lacksCarrier, skipsProbes } from '#src/cluster/ledger/network-records.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Millis, Taps } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { probeAddress } from '#src/wire/probe-frames.ts';
 import type { Part, PartContext } from '../part.ts';

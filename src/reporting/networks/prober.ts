@@ -1,6 +1,6 @@
 /** Exchanges probes through one forwarding port, and collects the evidence for judge.ts. */
+import type { Clock, Millis, Tap } from '#src/base/ports.ts';
 import type { PortReport, ProbeReport } from '#src/cluster/base/probe-report.ts';
-import type { Clock, Millis, Tap } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { decodeArpReply, decodeProbe, encodeArpProbe, encodeProbe } from '#src/wire/probe-frames.ts';
 import type { PeerEvidence } from './judge.ts';

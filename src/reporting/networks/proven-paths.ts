@@ -1,6 +1,6 @@
 /** Records on disk which paths have ever worked, because a fault that begins at boot would otherwise appear deliberate. */
-import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
-import { createQueue } from '#src/host/queue.ts';
+import { type Files, readTextOrEmpty } from '#src/base/ports.ts';
+import { createQueue } from '#src/base/queue.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 export interface ProvenPaths {

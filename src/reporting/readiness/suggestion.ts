@@ -1,7 +1,7 @@
 /** Suggests a rebalance if one node runs all services. */
 import type { StatusDocument } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { nodesWithout } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { PartContext } from '../part.ts';

@@ -1,6 +1,4 @@
 /** Reads from the ledger what each member can take over. This is the same whichever node fails. */
-
-import type { AgentRegistry, Unready } from '#src/agents/agent.ts';
 import type { ReadinessCause } from '#src/api/types/readiness.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { hasPrerequisites } from '#src/cluster/health/cluster-prerequisites.ts';
@@ -27,6 +25,7 @@ import { mentions } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { restoreStorage } from '#src/conditions/remedies.ts';
 import { run } from '#src/conditions/step.ts';
+import type { AgentRegistry, Unready } from '#src/config/agent.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';

@@ -1,12 +1,11 @@
 /** Keeps the failover readiness up to date, and reports lasting changes as events. */
-
 import type { NodeReadiness, Readiness } from '#src/api/types/readiness.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { GuestTrial } from '#src/cluster/ledger/trial-records.ts';
 import { readinessSummary } from '#src/conditions/readiness.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import type { Member, NodeId, View } from '#src/membership/types.ts';
 import type { Part, PartContext } from '../part.ts';

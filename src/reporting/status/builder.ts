@@ -1,8 +1,8 @@
 /** Builds the status document from the ledger and this node's own observations. */
-
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
 import type { OperationKind } from '#src/api/types/in-progress.ts';
 import type { NodeHealth, NodeStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { findFalseFence } from '#src/cluster/fencing/false-fence.ts';
 import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
 import { fenceHistory, fenceWaits, powerOnWarnings, recentFalseProofs } from '#src/cluster/fencing/status.ts';
@@ -37,7 +37,6 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { lostAmong, nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { NodeId } from '#src/membership/types.ts';

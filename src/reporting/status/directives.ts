@@ -1,5 +1,5 @@
 /** The directives in the status: who issued them and when, and what they are blocking. */
-
+import type { Millis } from '#src/base/ports.ts';
 import {
   type DirectiveRecord,
   directive,
@@ -19,7 +19,6 @@ import type { Advice } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { estimateText } from '#src/conditions/estimate-text.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { NodeId, NodeStanding } from '#src/membership/types.ts';
 import { createServiceIndex } from '#src/resources/rules/service-index.ts';

@@ -2,8 +2,8 @@
  * Estimates the time from a node's failure until it is confirmed off, when its services start elsewhere. The failure is
  * assumed to follow a heartbeat immediately, which is the slowest case.
  */
-
 import type { ExpectedFailover, FailureKind } from '#src/api/types/fencing-status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { expectedPace, raceTurn, silenceOf } from '#src/cluster/fencing/race-weights.ts';
 import { deviceLatencies } from '#src/cluster/ledger/device-records.ts';
 import { fenceRecords } from '#src/cluster/ledger/records.ts';
@@ -19,7 +19,6 @@ import { evidenceTimeout, unfedLimit } from '#src/fencing/bmc-watchdog.ts';
 import type { Latency } from '#src/fencing/drivers/driver.ts';
 import { powerWait } from '#src/fencing/power-times.ts';
 import { ASSUMED_OFF_MS, untilTurn } from '#src/fencing/race.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { OVERDUE } from '#src/membership/peer-machine.ts';
 import { judgeQuorum } from '#src/membership/quorum.ts';

@@ -1,6 +1,6 @@
 /** Determines whether each node can be fenced now, and which devices prevent it. */
-
 import type { NodeFencing } from '#src/api/types/fencing-status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { currentFence } from '#src/cluster/fencing/being-fenced.ts';
 import { type DeviceFault, deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';
@@ -15,7 +15,6 @@ import type { Condition } from '#src/conditions/types.ts';
 import { powerLossOf } from '#src/config/fencing/power-loss.ts';
 import type { ClusterConfig, FenceMethod, NodeConfig } from '#src/config/model.ts';
 import { fenceDevices, sameDevice } from '#src/fencing/agents/device-list.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 

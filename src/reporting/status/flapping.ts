@@ -1,6 +1,6 @@
 /** The status of flapping services, which start and then fail repeatedly. */
-
 import type { ServiceStatus } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -8,7 +8,6 @@ import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { currentFlapping, pausedUntil } from '#src/resources/flapping.ts';
 import { failureSummary } from '#src/resources/rules/failed-starts.ts';
 import { downtimeText, moveEffects } from '#src/resources/rules/move-effects.ts';

@@ -1,18 +1,17 @@
 /** The reporting part that collects the status from the core and the other parts. builder.ts builds the document. */
-
 import type { DegradedStatus, StatusDocument } from '#src/api/types/status.ts';
 import { unknownReadiness } from '#src/cluster/reporter/summary.ts';
-import { publishedStates } from '#src/conditions/derived/states.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { nodesWithout } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { migratableAmong } from '#src/resources/migratable.ts';
 import type { Degraded } from '#src/resources/node/local-types.ts';
+import { publishedStates } from '#src/views/derived/states.ts';
+import { lastFailover } from '#src/views/last-failover.ts';
 import type { Part, PartContext } from '../part.ts';
 import { buildStatus } from './builder.ts';
 import { expectedFailovers } from './failover-times.ts';
 import { ownDevices } from './fencing.ts';
-import { lastFailover } from './last-failover.ts';
 import { drillWarnings } from './planned-reboots.ts';
 import { speedups } from './speedups.ts';
 import { timingStatus } from './timing.ts';

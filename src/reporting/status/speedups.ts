@@ -1,11 +1,10 @@
 /** Finds the settings that would shorten a failover, by estimating its time with each of them. */
-
 import type { FailureKind, Speedup } from '#src/api/types/fencing-status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { IPMI_DEVICE } from '#src/config/grammar/bmc-timer.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { canReadTimer } from '#src/fencing/agents/device-list.ts';
 import { compatibleDriver } from '#src/fencing/drivers/select.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { type FailoverInput, failoverTime } from './failover-times.ts';
 

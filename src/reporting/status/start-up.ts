@@ -1,5 +1,5 @@
 /** Why a node has no view yet: the nodes that it is waiting for, and how the wait ends. */
-
+import type { Millis } from '#src/base/ports.ts';
 import { fencesBetween, loopLimit } from '#src/cluster/fencing/fence-loop.ts';
 import {
   manualConfirmation,
@@ -20,7 +20,6 @@ import type { Condition, Ending } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { ProposalDecision } from '#src/membership/proposal-policy.ts';

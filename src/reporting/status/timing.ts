@@ -1,7 +1,6 @@
 /** The part of the status that `picket status --timing` shows. */
-
 import type { TimingStatus } from '#src/api/types/status.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Quantiles } from '#src/membership/histogram.ts';
 import { type LinkTiming, proposeTiming } from '#src/membership/link-timing.ts';
 import type { NodeId } from '#src/membership/types.ts';

@@ -2,15 +2,14 @@
  * `picket why`: the cause and the next command for a service or a node. The answer comes from the ledger, so it is the same
  * on every node and survives a restart. Only the ranking of nodes is requested from the coordinator.
  */
-
 import type { ClusterControl } from '#src/api/operations.ts';
 import type { Explanation, Why } from '#src/api/types/status.ts';
+import { type Millis, waitAtMost } from '#src/base/ports.ts';
+import { nearest } from '#src/base/suggest.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { serviceNear } from '#src/config/services/no-service.ts';
-import { nearest } from '#src/config/suggest.ts';
-import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import { migratableAmong } from '#src/resources/migratable.ts';
 import type { Part, PartContext } from '../part.ts';
 import { explain } from './explain.ts';

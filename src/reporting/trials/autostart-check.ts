@@ -1,8 +1,8 @@
 /** Finds the managed guests that libvirt would start when this host boots, with one query for all of them. */
+import type { Millis } from '#src/base/ports.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import type { PartContext } from '../part.ts';

@@ -1,11 +1,11 @@
 /** Repeats the direct checks of a guest only after a change of the guest or the host, after a fault, and at long intervals. */
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
+import type { CommandOutcome, Commands, Millis } from '#src/base/ports.ts';
 import type { ResourcesInUse, StandbyInput } from '#src/cluster/reporter/standby.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { CommandOutcome, Commands, Millis } from '#src/host/ports.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import { isReadOnly } from '#src/preflight/guests/disk-check.ts';
 import { type StandbyFit, standbyFit } from '#src/preflight/guests/fit-check.ts';
-import type { GuestFinding } from '#src/preflight/guests/guest-types.ts';
 import { readOnlyPaths } from '#src/preflight/guests/host-obstacles.ts';
 import { providedFor } from '#src/preflight/provided.ts';
 import type { PartContext } from '../part.ts';

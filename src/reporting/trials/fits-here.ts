@@ -1,6 +1,15 @@
 /** Implements `guests-fit-here`, which checks whether this host can run guests that are defined elsewhere. */
-import { textAt } from '#src/config/xml/tree.ts';
-import type { Millis } from '#src/host/ports.ts';
+import {
+  asWarning,
+  error,
+  type FitQuestion,
+  type GuestFinding,
+  type GuestFit,
+  type HostFits,
+  warning,
+} from '#src/api/types/guest-checks.ts';
+import type { Millis } from '#src/base/ports.ts';
+import { textAt } from '#src/base/xml/tree.ts';
 import {
   capabilitiesQuery,
   featuresOf,
@@ -16,15 +25,6 @@ import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import { type Answer, memoizedVirsh, type Virsh, virshAt } from '#src/libvirt/virsh.ts';
 import { unusedDrbd } from '#src/preflight/guests/disk-check.ts';
 import { fitOf } from '#src/preflight/guests/fit-check.ts';
-import {
-  asWarning,
-  error,
-  type FitQuestion,
-  type GuestFinding,
-  type GuestFit,
-  type HostFits,
-  warning,
-} from '#src/preflight/guests/guest-types.ts';
 import type { TrialPorts } from '#src/preflight/guests/stand-in-removal.ts';
 import { remedyFor } from '#src/preflight/guests/trial-errors.ts';
 import type { Provided } from '#src/preflight/provided.ts';

@@ -1,6 +1,5 @@
 /** Detects the changes of this host after which a guest must be checked again. All guests share the observations. */
-
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { mountsOf, pathStates } from '#src/preflight/guests/path-states.ts';
 import type { ReportingHost } from '../part.ts';

@@ -1,7 +1,7 @@
 /** The finding about a libvirt that is not running, with the command that starts it. */
+import type { Files } from '#src/base/ports.ts';
 import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { advise } from '#src/conditions/advise.ts';
-import type { Files } from '#src/host/ports.ts';
 import { isSocketEnabled, libvirtDaemon } from '#src/libvirt/units.ts';
 
 export async function libvirtDown(

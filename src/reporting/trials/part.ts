@@ -1,13 +1,13 @@
 /** The reporting part that checks a guest on its standby and on its owner, after each round of the core's synchronizer. */
+import { error } from '#src/api/types/guest-checks.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ResourcesInUse } from '#src/cluster/reporter/standby.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
-import { error } from '#src/preflight/guests/guest-types.ts';
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { sweepStandIn } from '#src/preflight/guests/stand-in-removal.ts';
 import { type Provided, providedFor } from '#src/preflight/provided.ts';

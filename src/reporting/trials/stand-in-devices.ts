@@ -1,6 +1,5 @@
 /** Gives a stand-in the device models of its guest, with backends that no guest uses. */
-
-import { find, type XmlNode } from '#src/config/xml/tree.ts';
+import { find, type XmlNode } from '#src/base/xml/tree.ts';
 import {
   attributesOf,
   COMMON,

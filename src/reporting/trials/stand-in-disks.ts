@@ -1,5 +1,5 @@
 /** Gives a stand-in empty disks on its guest's controllers, and lists the network images that are opened separately. */
-import { descendants, find, type XmlNode } from '#src/config/xml/tree.ts';
+import { descendants, find, type XmlNode } from '#src/base/xml/tree.ts';
 import { diskOf } from '#src/libvirt/domain-xml.ts';
 import { SCRATCH } from '#src/libvirt/stand-in-name.ts';
 import { belongsToHost } from '#src/preflight/guests/fit-check.ts';

@@ -2,7 +2,7 @@
  * Creates a paused, transient stand-in and destroys it. libvirt destroys the stand-in when the connection closes, so it
  * outlives only a crash of libvirt.
  */
-import { type Millis, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Millis, readTextOrEmpty } from '#src/base/ports.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { qemuLogPath, withQemuOutput } from '#src/libvirt/qemu-log.ts';
 import { runScript } from '#src/libvirt/shell.ts';

@@ -2,7 +2,7 @@
  * The building blocks of the allow-list from which a stand-in is derived. An element or a host path that no rule accounts
  * for is reported as not tested, so a rule cannot omit one silently.
  */
-import type { XmlNode } from '#src/config/xml/tree.ts';
+import type { XmlNode } from '#src/base/xml/tree.ts';
 
 export interface Coverage {
   /** What is neither tried nor checked, as noun phrases. */

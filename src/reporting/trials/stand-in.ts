@@ -3,7 +3,7 @@
  * with none of the guest's data, addresses or host devices. It has nothing to boot, even if an operator resumes it.
  * Only listed elements are copied. The direct checks of the others are in preflight/guests/fit-check.ts.
  */
-import { find, renderTree, type XmlNode } from '#src/config/xml/tree.ts';
+import { find, renderTree, type XmlNode } from '#src/base/xml/tree.ts';
 import { guestDiskUses } from '#src/libvirt/disk-uses.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { LIBVIRT_DIRECTORY } from '#src/libvirt/host-paths.ts';

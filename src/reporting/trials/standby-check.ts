@@ -3,7 +3,8 @@
  * Both start several programs, so they are repeated only after a change of the guest or the host, after a failure, and at
  * long intervals. A guest without a current result is pending or unknown, and never treated as fit.
  */
-
+import { error, type GuestFinding } from '#src/api/types/guest-checks.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import { isStandbyOf } from '#src/cluster/guests/standby-rules.ts';
 import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
@@ -15,9 +16,7 @@ import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { View } from '#src/membership/types.ts';
-import { error, type GuestFinding } from '#src/preflight/guests/guest-types.ts';
 import { occupiedPorts } from '#src/preflight/guests/host-obstacles.ts';
 import { libvirtUri } from '#src/preflight/guests/local-definition.ts';
 import { providedFor } from '#src/preflight/provided.ts';

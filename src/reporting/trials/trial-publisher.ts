@@ -1,10 +1,9 @@
 /** Sends this node's results to the core, with far fewer requests and ledger writes than checks and trials. */
-
+import { sameJson } from '#src/base/json.ts';
+import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
 import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import type { GuestTrial } from '#src/cluster/ledger/trial-records.ts';
 import type { StandbyReport } from '#src/cluster/reporter/standby.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 
 export interface TrialPublisherDeps {
   readonly clock: Clock;

@@ -1,5 +1,5 @@
 /** Decides when the trial starts on this host run: one at a time, and never while the host has more important work. */
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
 import type { TrialVerdict } from '#src/reporting/trials/trial-start.ts';
 import type { Recheck } from './network-disks.ts';
 

@@ -1,14 +1,13 @@
 /** Lists the DRBD devices that this node verifies, and has the kernel compare one slice of a device. */
-
+import { type CommandOutcome, type Millis, OUTPUT_LIMIT, pause, readTextOrEmpty } from '#src/base/ports.ts';
+import { abridged, oneLine } from '#src/base/safe-text.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
 import { drbdResourcesOf } from '#src/config/guests.ts';
 import { isSameHost } from '#src/config/node-names.ts';
-import { abridged, oneLine } from '#src/config/safe-text.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
-import { type CommandOutcome, type Millis, OUTPUT_LIMIT, pause, readTextOrEmpty } from '#src/host/ports.ts';
-import { USUAL_PATH } from '#src/host/usual-path.ts';
+import { hasCopy, parseDefinitions } from '#src/drbd/definitions.ts';
+import { type BlockRange, isVerifying, parseVerifyLog, SECTOR } from '#src/drbd/verify-log.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { hasCopy, parseDefinitions } from '#src/preflight/drbd/definitions.ts';
-import { type BlockRange, isVerifying, parseVerifyLog, SECTOR } from '#src/preflight/drbd/verify-log.ts';
 import type { PartContext } from '../part.ts';
 import type { SliceResult } from './progress.ts';
 

@@ -1,8 +1,8 @@
 /** Publishes the differences between DRBD copies for the placement, and records their end as an event. */
 import type { CommandResult } from '#src/api/types/commands.ts';
+import { sameJson } from '#src/base/json.ts';
 import { NO_VIEW, result } from '#src/cluster/base/result.ts';
 import { differencesKey, differencesOf } from '#src/cluster/ledger/difference-records.ts';
-import { sameJson } from '#src/host/json.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { PartContext } from '../part.ts';
 import { isConfirmed, limited, type Progress, resolvedBetween } from './progress.ts';

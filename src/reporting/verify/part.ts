@@ -4,14 +4,14 @@
  * differences that an operator's verification has logged.
  */
 import { list } from '#src/api/types/schema.ts';
+import { type DrbdResource, errorMessage, type Millis, readTextOrEmpty } from '#src/base/ports.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import { inMaintenance } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { type DrbdResource, errorMessage, type Millis, readTextOrEmpty } from '#src/host/ports.ts';
-import { parseVerifyLog } from '#src/preflight/drbd/verify-log.ts';
+import { parseVerifyLog } from '#src/drbd/verify-log.ts';
 import type { Part, PartContext } from '../part.ts';
 import { hasStalledCopy } from '../stalled-copies.ts';
 import {

@@ -1,8 +1,7 @@
 /** The progress of the periodic verification of one DRBD device: the next slice, and the meaning of its result. */
-
 import { flag, type Infer, list, number, object, optional, text } from '#src/api/types/schema.ts';
-import type { Millis } from '#src/host/ports.ts';
-import type { BlockRange, VerifyLog } from '#src/preflight/drbd/verify-log.ts';
+import type { Millis } from '#src/base/ports.ts';
+import type { BlockRange, VerifyLog } from '#src/drbd/verify-log.ts';
 
 /** Blocks within one slice that have differed `count` times in a row, most recently at `checked`. */
 export type Suspect = Infer<typeof Suspect>;

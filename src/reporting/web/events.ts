@@ -1,8 +1,8 @@
 /** The events about links to the web page. They name a link by its public ID, and never contain its hash. */
 import { ClusterLink, type LinkActivity } from '#src/api/types/web-links.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { RevokedLink, revokedKey } from './records.ts';
 

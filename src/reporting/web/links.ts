@@ -2,14 +2,13 @@
  * Issues, lists and revokes the links to the web page that every node accepts. A node vouches for a link only while it
  * cannot have missed a revocation. picket-web compares the tokens; the daemon never receives one.
  */
-
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { ClusterLink, ClusterLinks, RevokeResult } from '#src/api/types/web-links.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { ArgumentOf } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { isWebKey } from '#src/cluster/ledger/reporting-keys.ts';
 import { listed } from '#src/conditions/format.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { Part, PartContext } from '../part.ts';
 import { followRecords } from '../record-events.ts';

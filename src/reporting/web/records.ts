@@ -4,9 +4,9 @@
  */
 import { type Infer, object, text } from '#src/api/types/schema.ts';
 import { ClusterLink, linkFields } from '#src/api/types/web-links.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import { ISSUED_LINK, isWebKey, REVOKED_LINK } from '#src/cluster/ledger/reporting-keys.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Ledger } from '#src/membership/types.ts';
 
 export type RevokedLink = Infer<typeof RevokedLink>;

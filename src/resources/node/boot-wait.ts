@@ -2,9 +2,9 @@
  * Delays the result of a start until the service's guests have booted, so that its dependents do not start too early.
  * The service is already monitored during the wait.
  */
+import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import { type TreeResult, treeFailure } from './local-types.ts';
 import type { Local } from './order-performer.ts';
 import type { ResourceRunner } from './resource-runner.ts';

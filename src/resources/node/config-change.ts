@@ -3,7 +3,7 @@
  * starts the new and changed ones. All other resources keep running. The steps are separate because another service
  * may be waiting for a resource that this one releases.
  */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import { type ServiceDelta, serviceDelta } from '#src/config/delta.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import type { LocalPhase } from './local-machine.ts';

@@ -2,7 +2,7 @@
  * Lets the next services in the queue promote their replicated disks while they wait for a `max_parallel` slot. After a
  * fence, a promotion mostly waits for DRBD's ping timeout, and each batch of services would otherwise wait for it again.
  */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import type { Order } from './order-queue.ts';

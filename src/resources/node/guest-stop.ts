@@ -2,7 +2,7 @@
  * Lets guests shut down without a `max_parallel` slot. A shutdown is mostly a wait, and the guests in the queue would
  * get their request only when the host's own shutdown has run out of time.
  */
-import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { stopOrder } from '#src/config/resources/order.ts';
 import type { Order } from './order-queue.ts';

@@ -2,9 +2,9 @@
  * Starts at most one guest per CPU at a time. libvirt and QEMU need about a second of CPU time for each start, so more
  * concurrency would only delay the first guests, which are the important ones.
  */
+import type { Clock, Millis } from '#src/base/ports.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Order } from './order-queue.ts';
 import { createSlots } from './slots.ts';
 

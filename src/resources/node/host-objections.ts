@@ -1,9 +1,8 @@
 /** Detects conflicts between new services and this host, such as a service address that belongs to the host. */
-
+import type { Clock } from '#src/base/ports.ts';
+import { mapInSlices, startSlices } from '#src/base/time-slices.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import type { Clock } from '#src/host/ports.ts';
-import { mapInSlices, startSlices } from '#src/host/time-slices.ts';
 import type { ResourceRunner } from './resource-runner.ts';
 
 export interface HostObjection {

@@ -1,5 +1,5 @@
 /** The format of operations.json in the run directory, and a parser that validates every field. */
-import { errorMessage, type Millis, type ProcessId } from '#src/host/ports.ts';
+import { errorMessage, type Millis, type ProcessId } from '#src/base/ports.ts';
 
 export interface NotedOperation {
   /** A unique id, which also marks every process that the operation starts. */

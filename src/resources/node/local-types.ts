@@ -1,5 +1,6 @@
 /** The interface to the services on this node, and the events that they report. Implemented by local-services.ts. */
-
+import type { Host, Log, Millis } from '#src/base/ports.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type {
   AgentRegistry,
   GuestAction,
@@ -7,10 +8,8 @@ import type {
   MigrationTarget,
   MonitorResult,
   Unready,
-} from '#src/agents/agent.ts';
-import type { Condition } from '#src/conditions/types.ts';
+} from '#src/config/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import type { Host, Log, Millis } from '#src/host/ports.ts';
 import type { LocalState, ServicePart, ServiceState } from '#src/resources/service-entry.ts';
 
 export interface Degraded extends Pick<MonitorResult, 'progress' | 'silent' | 'fullImages'> {

@@ -2,11 +2,11 @@
  * Repeats a start that fails on the image lock of a fenced host, which a file server keeps for a while. The attempts
  * are part of one start, so the coordinator records no failure. The lock itself is never broken.
  */
-import type { OperationResult } from '#src/agents/agent.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { OperationResult } from '#src/config/agent.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { LocalDeps } from './local-types.ts';
 import type { ResourceRunner, Work } from './resource-runner.ts';
 

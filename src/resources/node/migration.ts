@@ -2,10 +2,10 @@
  * This node's part in a live migration, as the target or as the source. Neither result shows where the service ends up
  * running, so the coordinator probes both nodes afterwards.
  */
-import type { GuestAction, Switchover } from '#src/agents/agent.ts';
+import type { Clock, Millis, ProcessId } from '#src/base/ports.ts';
+import type { GuestAction, Switchover } from '#src/config/agent.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import type { Clock, Millis, ProcessId } from '#src/host/ports.ts';
 import type { Migrant } from '#src/resources/migratable.ts';
 import type { LocalPhase, LocalStep } from './local-machine.ts';
 import { type ProbeResult, type TreeResult, treeFailure } from './local-types.ts';

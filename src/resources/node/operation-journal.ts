@@ -2,7 +2,7 @@
  * Records on disk the operations in progress and the services started in this boot, so that the next daemon can
  * terminate leftover operations after a crash. Concurrent callers share one write.
  */
-import { type Cancel, errorMessage, type Host, type ProcessId } from '#src/host/ports.ts';
+import { type Cancel, errorMessage, type Host, type ProcessId } from '#src/base/ports.ts';
 import { type Journal, type NotedOperation, parseJournal } from './journal-format.ts';
 
 /** Records that no caller waits for (process groups and completed operations) are batched for this long. */

@@ -1,8 +1,8 @@
 /** Executes a service command on this node: validates it, journals it and tracks the resulting state. */
+import { errorMessage, type ProcessId } from '#src/base/ports.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import { errorMessage, type ProcessId } from '#src/host/ports.ts';
 import { migrantOf } from '#src/resources/migratable.ts';
 import type { ServiceState } from '#src/resources/service-entry.ts';
 import { createChanger, isTouched } from './config-change.ts';

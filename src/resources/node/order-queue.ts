@@ -2,9 +2,9 @@
  * The command queue of one service on this node. Commands run one at a time, and duplicates are merged. A stop drops
  * queued starts and interrupts a running start.
  */
-import type { MigrationProgress, MigrationTarget, Switchover } from '#src/agents/agent.ts';
+import type { Millis } from '#src/base/ports.ts';
+import type { MigrationProgress, MigrationTarget, Switchover } from '#src/config/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { ProbeResult, TreeResult } from './local-types.ts';
 
 /**

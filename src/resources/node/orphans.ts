@@ -6,7 +6,7 @@ import {
   type ProcessId,
   pause,
   readTextOrEmpty,
-} from '#src/host/ports.ts';
+} from '#src/base/ports.ts';
 import type { NotedOperation } from './journal-format.ts';
 import { MARK } from './process-marks.ts';
 

@@ -2,7 +2,7 @@
  * Marks every process that an operation starts, and its descendants, with the operation's id in the environment. A
  * later daemon can then find the leftovers of an interrupted operation, even in another process group.
  */
-import type { Commands, ProcessId } from '#src/host/ports.ts';
+import type { Commands, ProcessId } from '#src/base/ports.ts';
 
 /** Processes that must outlive the operation remove this variable (src/agents/process-record.ts). */
 export const MARK = 'PICKET_OPERATION';

@@ -1,4 +1,5 @@
 /** Runs one operation of a resource through its agent, enforces the timeout and marks the processes. */
+import { type Clock, type Commands, errorMessage, type Millis, type ProcessId } from '#src/base/ports.ts';
 import type {
   Agent,
   AgentTiming,
@@ -8,9 +9,8 @@ import type {
   Operation,
   OperationResult,
   Unready,
-} from '#src/agents/agent.ts';
+} from '#src/config/agent.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
-import { type Clock, type Commands, errorMessage, type Millis, type ProcessId } from '#src/host/ports.ts';
 import type { LocalDeps } from './local-types.ts';
 import type { Order, Progress } from './order-queue.ts';
 import { markedCommands } from './process-marks.ts';

@@ -1,5 +1,5 @@
 /** The timeouts and monitor intervals of a resource: the agent's defaults, overridden by cluster.xml. */
-import type { AgentTiming } from '#src/agents/agent.ts';
+import type { AgentTiming } from '#src/config/agent.ts';
 import type { ActionOverride } from '#src/config/model.ts';
 
 type MonitorTiming = AgentTiming['monitors'][number];

@@ -1,7 +1,7 @@
 /** Monitors one running resource at its intervals, and reports its state. */
-import type { AgentTiming, MonitorResult } from '#src/agents/agent.ts';
+import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
+import type { AgentTiming, MonitorResult } from '#src/config/agent.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import { tolerate } from '#src/resources/independent.ts';
 import type { ResourceRunner } from './resource-runner.ts';
 import { hasConfiguredTimeout } from './resource-timing.ts';

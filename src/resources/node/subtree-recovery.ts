@@ -6,9 +6,9 @@
  * A subtree whose stop failed may still be running. The service then keeps its owner and starts nowhere else (S7),
  * because a stop of the whole service either stops that subtree or fails.
  */
+import type { Millis, ProcessId } from '#src/base/ports.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { stopOrderOf } from '#src/config/resources/order.ts';
-import type { Millis, ProcessId } from '#src/host/ports.ts';
 import { chooseForSubtree, type Place, placesOf, subtreeOf } from '#src/resources/independent.ts';
 import type { ServicePart } from '#src/resources/service-entry.ts';
 import type { LocalPhase } from './local-machine.ts';

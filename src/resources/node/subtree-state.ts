@@ -1,7 +1,6 @@
 /** The state of a local service's independent resources. It is stored with the service (order-performer.ts). */
-
+import type { Cancel, Millis } from '#src/base/ports.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
 import { type Place, placesOf, subtreeOf } from '#src/resources/independent.ts';
 import type { ServicePart } from '#src/resources/service-entry.ts';
 

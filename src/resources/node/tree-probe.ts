@@ -1,5 +1,5 @@
 /** Determines the state of a service on this node by probing all its resources. */
-import type { MonitorResult } from '#src/agents/agent.ts';
+import type { MonitorResult } from '#src/config/agent.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { type Place, placesOf } from '#src/resources/independent.ts';
 import type { ProbeResult } from './local-types.ts';

@@ -1,8 +1,8 @@
 /** Starts, stops and probes the resources of one service on this node, in order. */
-import type { MonitorResult, OperationResult } from '#src/agents/agent.ts';
+import type { Clock } from '#src/base/ports.ts';
+import type { MonitorResult, OperationResult } from '#src/config/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder, stopOrder } from '#src/config/resources/order.ts';
-import type { Clock } from '#src/host/ports.ts';
 import { type Place, placesOf } from '#src/resources/independent.ts';
 import type { LocalEvent, TreeResult } from './local-types.ts';
 import type { LockWait } from './lock-wait.ts';

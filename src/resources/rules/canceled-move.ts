@@ -1,5 +1,5 @@
 /** Interprets the cancellation of a migration by an operator, or of a stop because a guest did not shut down. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Cancellation, ServiceEntry } from '#src/resources/service-entry.ts';
 import { withoutOwnId } from './service-record.ts';
 

@@ -1,5 +1,5 @@
 /** Summarizes why a node was chosen for a service. The ledger keeps the summary for later diagnosis. */
-import { abridged } from '#src/config/safe-text.ts';
+import { abridged } from '#src/base/safe-text.ts';
 import type { Choice } from '#src/resources/service-entry.ts';
 import { CRITERIA, type NodeRank, summaries } from './placement.ts';
 

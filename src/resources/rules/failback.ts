@@ -1,6 +1,6 @@
 /** Decides whether and when a running service fails back to a preferred node that has joined. */
+import type { Millis } from '#src/base/ports.ts';
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { NodeRank } from './placement.ts';
 import { OUTSIDE_DOMAIN, preferenceOf } from './placement.ts';

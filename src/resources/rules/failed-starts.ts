@@ -2,8 +2,8 @@
  * Decides how long a node is avoided after a service failed on it. The other nodes are tried first. Then the same node
  * is retried with increasing delays, so that a transient error never leaves a service down permanently.
  */
+import type { Millis } from '#src/base/ports.ts';
 import { legacy } from '#src/conditions/legacy.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Failure, ServiceEntry } from '#src/resources/service-entry.ts';
 
 /** How long other eligible nodes are preferred after a failure. */

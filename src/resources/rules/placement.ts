@@ -1,8 +1,8 @@
 /** Ranks the nodes for one service and gives the reasons, for the coordinator and for operators. */
+import type { Millis } from '#src/base/ports.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import {
   diskConflict,

@@ -1,7 +1,7 @@
 /** The events of a service and the resulting commands: the interface between the coordinator and service-machine.ts. */
+import type { Millis } from '#src/base/ports.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type {
   Attribution,
   Choice,

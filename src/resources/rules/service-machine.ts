@@ -5,9 +5,8 @@
  * The owner is only cleared on proof: the stop succeeded, the service was found or reported stopped, the node was
  * fenced, or an operator disabled the failed service. The coordinator must verify that no other node runs the service.
  */
-
 import { getInitialSnapshot, transition } from 'xstate';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { ServiceEntry, ServiceState } from '#src/resources/service-entry.ts';
 import { refusal } from './accepted-commands.ts';
 import type { Order, ServiceEvent, StepContext, StepResult } from './service-events.ts';

@@ -1,8 +1,8 @@
 /** The initial ledger entry of a service, and checks of an entry's state and consistency. */
+import type { Millis } from '#src/base/ports.ts';
 import { legacy } from '#src/conditions/legacy.ts';
 import type { Cause } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { ServiceEntry, ServiceState } from '#src/resources/service-entry.ts';
 
 /** The fields of an entry without an owner or a history. */

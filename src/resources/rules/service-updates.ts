@@ -2,9 +2,8 @@
  * The changes that each event makes to a service's entry, apart from the state that service-machine.ts sets. Every
  * function takes the current entry and returns the fields that change.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import { by as byWhom } from '#src/conditions/format.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { anotherFailure } from '#src/resources/flapping.ts';
 import { chooseRecovery } from '#src/resources/restart-history.ts';
 import type { Cancellation, Failure, ServiceEntry } from '#src/resources/service-entry.ts';

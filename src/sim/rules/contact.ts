@@ -2,8 +2,8 @@
  * Tracks when the daemons were really unable to work together, for L2 and L3. Silence is measured on the datagrams that
  * the simulated network delivered, so it covers cuts, packet loss, stalls and crashes alike.
  */
+import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { LEDGER } from '../daemon-run.ts';
 import type { SimHost } from '../host.ts';
 import { HOST_MTU, type Network } from '../network.ts';

@@ -3,8 +3,8 @@
  * run. A command is exempt if another command for the same service overlapped or followed it.
  */
 import type { CommandResult, ServiceVerb } from '#src/api/types/commands.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { directive } from '#src/cluster/ledger/directive-records.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';

@@ -1,5 +1,5 @@
 /** Checks the second half of S1: two resources with the same `disk` attribute are never active together. */
-import { parseJson } from '#src/host/json.ts';
+import { parseJson } from '#src/base/json.ts';
 import type { ReportViolation } from './invariants.ts';
 
 export interface DiskInvariants {

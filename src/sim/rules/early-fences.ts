@@ -3,8 +3,8 @@
  * (L2). Its kernel must have been unreachable, and either its BMC timer was not fed or its device read a false off.
  * A real power loss is recorded in contact.ts.
  */
+import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { SimHost } from '../host.ts';
 import type { Network } from '../network.ts';
 import type { Contact } from './contact.ts';

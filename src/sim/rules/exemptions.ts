@@ -1,6 +1,6 @@
 /** Ends the exemption of a node that was falsely reported off, once Picket has had time to contain its services. */
+import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Exempt } from '../counts.ts';
 import type { SimHost } from '../host.ts';
 import type { ServiceWorld } from '../services.ts';

@@ -1,6 +1,6 @@
 /** Judges the fences for `on_stop_failure="fence"` (S7) by what happened in the simulated world. */
+import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { DrbdWorld } from '../drbd.ts';
 import type { Invariants } from './invariants.ts';
 

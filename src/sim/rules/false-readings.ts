@@ -2,8 +2,8 @@
  * Decides when a false "off" from a fence device excuses violations of S1 and S2. It does so only if the node that read
  * it could not have noticed the error by pinging the host, receiving its heartbeats, or seeing the device restart.
  */
+import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Timeline } from '../clock.ts';
 import type { SimHost } from '../host.ts';
 import type { Network, Place } from '../network.ts';

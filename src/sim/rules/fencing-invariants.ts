@@ -9,9 +9,8 @@
  * - A host that left cleanly is not fenced by a view in which a member still holds the proof.
  * - Two nodes do not power each other off, unless they race and the first command took longer than a turn allows.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import type { Exempt, Exemption } from '../counts.ts';
 import type { SimHost } from '../host.ts';

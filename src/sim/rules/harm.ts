@@ -2,8 +2,8 @@
  * The part of L2 and L3 that compares Picket with hosts that have no cluster. A fence, a reset or a stop may end a working
  * guest only if an operator requested that, or at one of the prices below, each of which is counted.
  */
+import type { Millis } from '#src/base/ports.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Exemption } from '../counts.ts';
 import type { SimHost } from '../host.ts';
 import type { Requests } from '../requests.ts';

@@ -6,7 +6,7 @@
  * (S8), peer-invariants.ts (S9), fencing-invariants.ts (L2), stop-invariants.ts (L3), ../ending.ts (L1), ../drbd.ts (S5, S6).
  * status-invariants.ts checks the conditions.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 
 /** A violation of a safety or liveness rule. */
 export class Violation extends Error {

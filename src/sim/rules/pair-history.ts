@@ -1,6 +1,6 @@
 /** Derives from the simulated world what each of two hosts can know about its peer. L1 to L3 use this to judge an outage. */
+import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { SimHost } from '../host.ts';
 import type { Network } from '../network.ts';
 

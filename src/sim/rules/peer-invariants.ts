@@ -3,8 +3,8 @@
  * replayed or unauthenticated datagrams.
  */
 import type { ClusterEvent } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { SimHost } from '../host.ts';
 import type { ReportViolation } from './invariants.ts';
 

@@ -3,8 +3,8 @@
  * is never OK while a service has been active nowhere in the simulated world for a long time.
  */
 import type { StatusDocument } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { hasCode, isCritical } from '#src/conditions/catalog.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { check, checkLine } from '#src/views/status/check.ts';
 import type { World } from '../world-type.ts';
 import type { ReportViolation } from './invariants.ts';

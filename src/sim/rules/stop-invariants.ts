@@ -2,13 +2,12 @@
  * Checks L3: a healthy service is stopped only for a reason that the simulated world has recorded. What a daemon claims
  * is never sufficient. A reason applies only to the current run of the service, so an old one excuses no later stop.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { withInherited } from '#src/config/services/inherited.ts';
 import { commonApartGroup } from '#src/config/services/keep-apart.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { FAILURE_TIMEOUT } from '#src/resources/rules/failed-starts.ts';
 import type { Exempt } from '../counts.ts';
 import type { SimHost } from '../host.ts';

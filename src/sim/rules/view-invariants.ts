@@ -2,9 +2,9 @@
  * Checks S3 and S4 on the disks. Every start must be authorized by the state that the members have stored, and no epoch
  * may identify two views. Epochs are compared with epochs.ts, so that a bug in the daemon's comparison is detected.
  */
+import type { Millis } from '#src/base/ports.ts';
 import { witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
 import type { LedgerRecord, Member, NodeStanding, View } from '#src/membership/types.ts';

@@ -2,12 +2,11 @@
  * Runs a user's cluster.xml in the simulated world. The daemons and their configuration are real, while resources,
  * fence devices and hosts are simulated.
  */
-
 import { isOn } from '#src/agents/mapped/attribute-kinds.ts';
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
 import type { Program, Run } from '#src/sim/processes.ts';
 import { type Change, SERVICE_PROGRAM } from '#src/sim/services.ts';

@@ -1,8 +1,8 @@
 /** Parses events such as `power off node2 at 10s`. Errors give the position and the expected input. */
-import { durationHelp, parseDuration } from '#src/config/duration.ts';
+import { durationHelp, parseDuration } from '#src/base/duration.ts';
+import type { Millis } from '#src/base/ports.ts';
+import { didYouMean } from '#src/base/suggest.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { didYouMean } from '#src/config/suggest.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { PlannedEvent } from './event.ts';
 import { FORMS, type Form, type Found, type Slot } from './event-forms.ts';
 

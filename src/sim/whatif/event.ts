@@ -1,6 +1,6 @@
 /** The events that event-forms.ts parses. Nodes and links are identified by number. */
 import type { ServiceVerb } from '#src/api/types/commands.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 
 export type Happening =
   /**

@@ -1,7 +1,7 @@
 /** Simulates each single failure of a cluster.xml in turn, and tests possible improvements for the worst ones. */
+import type { Millis } from '#src/base/ports.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { readEvents } from './event-text.ts';
 import { type Failure, failuresOf } from './failures.ts';
 import { improvementsFor } from './improvements.ts';

@@ -2,7 +2,7 @@
  * Simulates host power and the fence devices in cluster.xml. A BMC loses power with its host. A host with several
  * outlets is off only when all of them are off.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import { idleAgent } from '#src/config/fencing/idle-agents.ts';
 import { isPdu, powerSource } from '#src/config/fencing/power-sources.ts';
 import { leavesRunning } from '#src/config/fencing/storage-agents.ts';
@@ -10,7 +10,6 @@ import type { ClusterConfig, FenceDevice, FenceMethod, NodeConfig } from '#src/c
 import { canReadTimer } from '#src/fencing/agents/device-list.ts';
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import { isBuiltIn } from '#src/fencing/drivers/select.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { SimHost } from '#src/sim/host.ts';
 import type { ReadTimer } from '#src/sim/power.ts';
 import type { Program, Run } from '#src/sim/processes.ts';

@@ -3,11 +3,11 @@
  * events, and returns the simulated outcome.
  */
 import { agents } from '#src/agents/registry.ts';
-import { durationHelp, parseDuration } from '#src/config/duration.ts';
+import { durationHelp, parseDuration } from '#src/base/duration.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { serviceNear } from '#src/config/services/no-service.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { readEvents, WrongEvent } from './event-text.ts';
 import { type EveryFailure, everyFailure } from './every-failure.ts';
 import type { Simulated } from './result.ts';

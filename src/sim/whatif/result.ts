@@ -1,6 +1,6 @@
 /** The result of a simulation, for the CLI, JSON and the web page. Times are in ms on the same clock as the events. */
+import type { Millis } from '#src/base/ports.ts';
 import type { Advice } from '#src/conditions/advise.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 export interface Simulated {
   readonly cluster: string;

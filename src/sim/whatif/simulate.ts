@@ -3,9 +3,9 @@
  * affected. The same file, state and events always give the same result.
  */
 import type { Why } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { createSimulatedCluster, type SimulatedCluster } from './cluster.ts';
 import type { PlannedEvent } from './event.ts';
 import { happen } from './happen.ts';

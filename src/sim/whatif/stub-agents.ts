@@ -2,10 +2,10 @@
  * Stubs for the real resource agents. They use the real timeouts and intervals but act on simulated resources. Only DRBD
  * has a model of its own, on which its real agent runs.
  */
-import type { Agent, AgentRegistry, Operation } from '#src/agents/agent.ts';
 import { createDrbdAgent } from '#src/agents/drbd/drbd.ts';
 import { agents } from '#src/agents/registry.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
+import type { Agent, AgentRegistry, Operation } from '#src/config/agent.ts';
 import { guestAgent } from '#src/sim/guest-agent.ts';
 import { change, simAgent } from '#src/sim/services.ts';
 

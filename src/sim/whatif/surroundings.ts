@@ -1,6 +1,6 @@
 /** Simulates the environment outside the cluster: gateways, networks and health check programs. */
+import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { SimHost } from '#src/sim/host.ts';
 import type { Program } from '#src/sim/processes.ts';
 import type { World } from '#src/sim/world-type.ts';

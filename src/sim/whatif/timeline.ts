@@ -1,6 +1,6 @@
 /** Builds the timeline by selecting and deduplicating the relevant events from all daemons. */
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Heard } from './cluster.ts';
 import { withAgentNames } from './power.ts';
 import type { TimelineEntry } from './result.ts';

@@ -1,8 +1,8 @@
 /** Reproduces the real cluster's status in a simulated one: service placement, offline nodes and directives. */
 import type { CommandResult, RestrictVerb, ServiceVerb } from '#src/api/types/commands.ts';
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { SimHost } from '#src/sim/host.ts';
 import type { SimulatedCluster } from './cluster.ts';
 

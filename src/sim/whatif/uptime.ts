@@ -2,9 +2,9 @@
  * Tracks the uptime of each service as its clients see it. A service is up when all of its resources are active on one
  * node, its network is connected there, and its DRBD devices complete writes.
  */
+import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
 import type { World } from '#src/sim/world-type.ts';
 

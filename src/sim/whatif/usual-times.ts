@@ -1,7 +1,7 @@
 /** Assumed durations for each resource type. `--start-time` and `--boot-time` override them. */
+import type { Millis } from '#src/base/ports.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 /** The start time by resource type. A stop takes half as long. */
 const STARTS: Readonly<Record<string, Millis>> = {

@@ -1,11 +1,10 @@
 /** Replaces the findings that a link without carrier explains with one finding about its cable. */
-
 import type { PortReport } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { asStep, type Finding, type Symptom, sorted } from './finding.ts';
 import { began, linkAddress } from './links.ts';
 

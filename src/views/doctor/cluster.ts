@@ -1,12 +1,9 @@
 /** Checks the cluster using the status documents of its members: missing nodes, fencing, links and waits. */
-
+import type { State } from '#src/api/state-condition.ts';
 import type { PortReport } from '#src/api/types/doctor.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import { duration } from '#src/base/elapsed-time.ts';
 import { concerns, condition, hasCode, isClusterWide } from '#src/conditions/catalog.ts';
-import { isTransient, TRANSIENT_MS } from '#src/conditions/derived/errors.ts';
-import { addsDetail } from '#src/conditions/derived/readiness.ts';
-import type { State } from '#src/conditions/derived/state.ts';
-import { explains, fencingStates, statesOf } from '#src/conditions/derived/states.ts';
 import { listed } from '#src/conditions/format.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
 import { conditionsOf, legacyIdentity, waitsOf } from '#src/conditions/legacy.ts';
@@ -14,7 +11,9 @@ import { picket, startDaemon } from '#src/conditions/picket.ts';
 import { endingText, restoreBmcPower } from '#src/conditions/remedies.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Area, Condition } from '#src/conditions/types.ts';
-import { duration } from '#src/config/elapsed-time.ts';
+import { isTransient, TRANSIENT_MS } from '#src/views/derived/errors.ts';
+import { addsDetail } from '#src/views/derived/readiness.ts';
+import { explains, fencingStates, statesOf } from '#src/views/derived/states.ts';
 import { readinessNote } from '../status/readiness.ts';
 import { drillFindings } from './drills.ts';
 import {

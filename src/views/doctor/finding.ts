@@ -1,15 +1,14 @@
 /** The findings of `picket doctor`: their type, their order, and the command line that each one suggests. */
-
 import type { StatusDocument } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { type Code, classify, hasCode } from '#src/conditions/catalog.ts';
-import { isError } from '#src/conditions/derived/errors.ts';
 import type { FINDINGS } from '#src/conditions/findings.ts';
 import { listed } from '#src/conditions/format.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import { AREAS, type Area, type Condition } from '#src/conditions/types.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { HostProblem } from '#src/preflight/host-problems.ts';
+import { isError } from '#src/views/derived/errors.ts';
 
 export interface Finding {
   readonly code: Code | keyof typeof FINDINGS;

@@ -1,15 +1,14 @@
 /** Checks the managed guests using the libvirt data from all nodes. */
-
-import type { GuestsResult } from '#src/api/types/guest-commands.ts';
-import { firstOf } from '#src/conditions/format.ts';
-import { legacy, legacyFixSteps } from '#src/conditions/legacy.ts';
-import { picket } from '#src/conditions/picket.ts';
 import {
   type GuestFinding,
   type GuestNode,
   type GuestReport,
   whyUnchecked,
-} from '#src/preflight/guests/guest-types.ts';
+} from '#src/api/types/guest-checks.ts';
+import type { GuestsResult } from '#src/api/types/guest-commands.ts';
+import { firstOf } from '#src/conditions/format.ts';
+import { legacy, legacyFixSteps } from '#src/conditions/legacy.ts';
+import { picket } from '#src/conditions/picket.ts';
 import { asStep, type Finding, type HealthyArea, type Note, severityOfCode, withRemedy } from './finding.ts';
 
 /** `responsive` lists the nodes that have responded to the host checks. */

@@ -1,14 +1,13 @@
 /** Lists the problems of each host, and adds advice about its daemon, clock and disk. */
-
 import type { DoctorNode, DoctorResult, MemberLook } from '#src/api/types/doctor.ts';
+import type { HostFacts } from '#src/api/types/host-facts.ts';
+import { duration, took } from '#src/base/elapsed-time.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { bytes, listed, times } from '#src/conditions/format.ts';
 import { legacy, legacyKeyProblem, legacyProblem } from '#src/conditions/legacy.ts';
 import { lowSpace } from '#src/conditions/low-space.ts';
 import type { Area } from '#src/conditions/types.ts';
 import { BACKUP_SETTINGS } from '#src/config/backup-recipes.ts';
-import { duration, took } from '#src/config/elapsed-time.ts';
-import type { Millis } from '#src/host/ports.ts';
-import type { HostFacts } from '#src/preflight/host-facts.ts';
 import {
   clocksDiffer,
   failedCheck,

@@ -1,7 +1,7 @@
 /** Suggests the DRBD settings that limit the effect of a hung disk on the other node. */
 import type { DoctorResult } from '#src/api/types/doctor.ts';
 import { firstOf } from '#src/conditions/format.ts';
-import { PEER_TIMEOUT } from '#src/preflight/drbd/peer-timeout.ts';
+import { PEER_TIMEOUT } from '#src/drbd/peer-timeout.ts';
 import type { Note } from './finding.ts';
 
 export function peerTimeoutNotes({ nodes }: Pick<DoctorResult, 'nodes'>): readonly Note[] {

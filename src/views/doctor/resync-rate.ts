@@ -1,12 +1,7 @@
 /** Suggests DRBD settings that suit the speed of the link. These are notes, because a limit may be intended. */
 import type { DoctorResult } from '#src/api/types/doctor.ts';
 import { firstOf } from '#src/conditions/format.ts';
-import {
-  activityLogExtents,
-  DEFAULT_EXTENTS,
-  mibPerSecond,
-  resyncOptions,
-} from '#src/preflight/drbd/resync-rate.ts';
+import { activityLogExtents, DEFAULT_EXTENTS, mibPerSecond, resyncOptions } from '#src/drbd/resync-rate.ts';
 import type { Note } from './finding.ts';
 
 /** Above this speed in Mbit/s, DRBD 8.4 reaches its highest possible rate. */

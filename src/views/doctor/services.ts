@@ -1,9 +1,8 @@
 /** Checks for services that have been disabled for a long time. */
-
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
-import { FORGOTTEN } from '#src/conditions/derived/errors.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { SNAPSHOT_SERVICE } from '#src/config/edit/held-guests.ts';
+import { FORGOTTEN } from '#src/views/derived/errors.ts';
 import type { Finding, HealthyArea } from './finding.ts';
 
 export function disabledFindings({ services, at }: StatusDocument): readonly Finding[] {

@@ -1,7 +1,6 @@
 /** Lists the problems and the resyncs of each node's DRBD resources. */
-
 import type { DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
-import type { DrbdResource } from '#src/host/ports.ts';
+import type { DrbdResource } from '#src/base/ports.ts';
 import { drbdProblems, isInSync } from '#src/preflight/storage-problems.ts';
 import { asStep, type Finding, type HealthyArea, problemFinding } from './finding.ts';
 

@@ -1,8 +1,7 @@
 /** Formats the report of `picket doctor` as text and as JSON. */
-
+import type { Millis } from '#src/base/ports.ts';
 import { listed } from '#src/conditions/format.ts';
 import { conditionText } from '#src/conditions/step.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { since as sinceText } from '../../conditions/times.ts';
 import { columns, type OutputStyle } from '../columns.ts';
 import { type Finding, lineOf, type Report } from './finding.ts';

@@ -1,10 +1,9 @@
 /** The backups in `picket status`: one line for the whole cluster, or with `--all`, one row for each guest. */
-
 import type { BackupsStatus, GuestBackupStatus } from '#src/api/types/backups.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { ageText } from '#src/base/elapsed-time.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { firstOf } from '#src/conditions/format.ts';
-import { ageText } from '#src/config/elapsed-time.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Cell, Palette } from '../columns.ts';
 
 const MAX_NAMES = 3;

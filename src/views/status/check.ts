@@ -2,14 +2,13 @@
  * `picket status --check`: summarizes the cluster in one line and an exit code, following the plugin convention of Nagios,
  * Icinga, Naemon and Checkmk.
  */
-
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { type Code, hasCode, isCritical, outline } from '#src/conditions/catalog.ts';
-import { decisive } from '#src/conditions/derived/decisive.ts';
 import { firstOf, listed } from '#src/conditions/format.ts';
 import type { StateCode } from '#src/conditions/states.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { oneLine } from '#src/config/safe-text.ts';
+import { decisive } from '#src/views/derived/decisive.ts';
 import { serviceCounts } from './services.ts';
 
 const CODES = { OK: 0, WARNING: 1, CRITICAL: 2, UNKNOWN: 3 } as const;

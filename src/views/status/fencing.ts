@@ -1,13 +1,12 @@
 /** The fencing sections of `picket status` and `picket fences`: which nodes can be fenced, and which were. */
-
 import type { FenceStatus, NodeFencing } from '#src/api/types/fencing-status.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import { took } from '#src/base/elapsed-time.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { by, listed } from '#src/conditions/format.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
-import { took } from '#src/config/elapsed-time.ts';
 import { since } from '../../conditions/times.ts';
 import type { Cell, Palette } from '../columns.ts';
 

@@ -1,11 +1,10 @@
 /** The nodes in `picket status`: their membership, their links and the reasons for any problems. */
-
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
-import { offlineReason, stateSince } from '#src/conditions/derived/redundancy.ts';
+import { duration } from '#src/base/elapsed-time.ts';
 import { by } from '#src/conditions/format.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
 import { conditionsOf, legacy } from '#src/conditions/legacy.ts';
-import { duration } from '#src/config/elapsed-time.ts';
+import { offlineReason, stateSince } from '#src/views/derived/redundancy.ts';
 import { since } from '../../conditions/times.ts';
 import type { Cell, Paint, Palette } from '../columns.ts';
 

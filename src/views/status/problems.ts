@@ -1,17 +1,16 @@
 /** The problems in `picket status` and on the web page, each as a one-line summary followed by labeled details. */
-
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { duration } from '#src/base/elapsed-time.ts';
 import { type Advice, alternatives } from '#src/conditions/advise.ts';
 import { hasCode, isCritical, type Outline, outline } from '#src/conditions/catalog.ts';
-import { newWarnings } from '#src/conditions/derived/decisive.ts';
-import { serviceStates } from '#src/conditions/derived/services.ts';
-import { explains, statesOf } from '#src/conditions/derived/states.ts';
 import { firstOf, mentions } from '#src/conditions/format.ts';
 import { waitsOf, warningsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { duration } from '#src/config/elapsed-time.ts';
+import { newWarnings } from '#src/views/derived/decisive.ts';
+import { serviceStates } from '#src/views/derived/services.ts';
+import { explains, statesOf } from '#src/views/derived/states.ts';
 import { clockTime, since } from '../../conditions/times.ts';
 import { columns, type OutputStyle } from '../columns.ts';
 

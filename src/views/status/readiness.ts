@@ -1,11 +1,9 @@
 /** Selects the parts of the failover readiness that no other problem in the status already reports. */
-
+import type { State } from '#src/api/state-condition.ts';
 import type { ReadinessCause } from '#src/api/types/readiness.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
-import { addsDetail, downFor, isReported, readinessStates } from '#src/conditions/derived/readiness.ts';
-import type { State } from '#src/conditions/derived/state.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { outcomeText, readinessSummary } from '#src/conditions/readiness.ts';
@@ -13,6 +11,7 @@ import { commandLine } from '#src/conditions/step.ts';
 import { since } from '#src/conditions/times.ts';
 import { trialsSummary, trialText, untestedParts } from '#src/conditions/trials.ts';
 import type { PowerLoss } from '#src/config/fencing/power-loss.ts';
+import { addsDetail, downFor, isReported, readinessStates } from '#src/views/derived/readiness.ts';
 
 /** The readiness as one line, if it is not a problem. */
 export function readinessNote(status: StatusDocument): string | undefined {

@@ -2,12 +2,11 @@
  * The services in `picket status`: first those that need attention, then the rest in the order of cluster.xml. A large
  * cluster shows counts for each node, and lists only the services that are not in their desired state.
  */
-
 import type { ServicePartStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
-import { serviceStates } from '#src/conditions/derived/services.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
+import { serviceStates } from '#src/views/derived/services.ts';
 import { since } from '../../conditions/times.ts';
 import type { Cell, Paint, Palette } from '../columns.ts';
 

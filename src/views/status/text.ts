@@ -1,15 +1,14 @@
 /** Renders `picket status` as text: first the problems, then what runs where. */
-
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
-import { redundancy } from '#src/conditions/derived/redundancy.ts';
 import { buildText } from '#src/conditions/format.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { Step } from '#src/conditions/step.ts';
-import { oneLine } from '#src/config/safe-text.ts';
-import { aftermath, failoverLine, isAway } from '../../conditions/derived/failover.ts';
+import { aftermath, failoverLine, isAway } from '#src/views/derived/failover.ts';
+import { redundancy } from '#src/views/derived/redundancy.ts';
 import { clockTime } from '../../conditions/times.ts';
 import { type Cell, columns, type OutputStyle, wrap } from '../columns.ts';
 import { backupRows, backupsLine } from './backups.ts';

@@ -1,10 +1,9 @@
 /** Filters the retained events, and arranges those of one failover on its time axis. */
-
 import type { ClusterEvent } from '#src/api/types/status.ts';
+import type { Millis } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { EVENTS } from '#src/conditions/events/catalog.ts';
 import { clockTime } from '#src/conditions/times.ts';
-import { oneLine } from '#src/config/safe-text.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { serviceHistory } from '../history.ts';
 import type { EventFilter, EventList, EventView, FailoverDetails } from './model.ts';
 

@@ -1,11 +1,10 @@
 /** The recent fences and failovers, with the duration of each phase. */
-
 import type { FailoverStatus, FenceStatus } from '#src/api/types/fencing-status.ts';
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import { fenceKey, newFence } from '#src/cluster/ledger/records.ts';
-import { failoverLine, partsOf } from '#src/conditions/derived/failover.ts';
 import { clockTime } from '#src/conditions/times.ts';
-import { lastFailover } from '#src/reporting/status/last-failover.ts';
+import { failoverLine, partsOf } from '#src/views/derived/failover.ts';
+import { lastFailover } from '#src/views/last-failover.ts';
 import type { FailoverView } from './model.ts';
 
 const SHOWN = 10;

@@ -1,12 +1,11 @@
 /** Converts a status document to the page's view, with the same wording as `picket status`. */
-
 import type { ReplicationResult } from '#src/api/types/doctor.ts';
 import type { ClusterEvent, StatusDocument, WitnessStatus } from '#src/api/types/status.ts';
+import { mapTexts, oneLine } from '#src/base/safe-text.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
 import { clockTime } from '#src/conditions/times.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { mapTexts, oneLine } from '#src/config/safe-text.ts';
 import { check } from '#src/views/status/check.ts';
 import { fenceRows, fencingRows } from '#src/views/status/fencing.ts';
 import { lockspaceRows } from '#src/views/status/lockspaces.ts';

@@ -1,7 +1,7 @@
 /** Splits a text at its commands, so that the page can make each command clickable. */
+import { oneLine } from '#src/base/safe-text.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import type { ChoiceView, Command, RichText } from './model.ts';
 import { isDangerous, readOrder } from './orders.ts';
 

@@ -1,13 +1,12 @@
 /** The services for the page's table, and the resource tree of one service. */
-
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { ADDRESS_AGENTS } from '#src/base/address.ts';
+import { duration } from '#src/base/elapsed-time.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
-import { serviceStates } from '#src/conditions/derived/services.ts';
 import { memoryText } from '#src/conditions/format.ts';
-import { ADDRESS_AGENTS } from '#src/config/addresses/address.ts';
-import { duration } from '#src/config/elapsed-time.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
+import { serviceStates } from '#src/views/derived/services.ts';
 import { lastGoodCell } from '#src/views/status/backups.ts';
 import { serviceRows } from '#src/views/status/services.ts';
 import { guestMemory } from './memory.ts';

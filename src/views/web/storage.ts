@@ -1,10 +1,9 @@
 /** The DRBD resources with the state of each copy, and the file systems and volume groups in cluster.xml. */
-
 import type { ReplicationResult } from '#src/api/types/doctor.ts';
+import type { DrbdResource } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import type { DrbdResource } from '#src/host/ports.ts';
 import type { Cell, ReplicaView, SyncState, VolumeView } from './model.ts';
 import { worstOf } from './tones.ts';
 

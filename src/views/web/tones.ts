@@ -1,6 +1,5 @@
 /** Converts the tables of `picket status` for the page, mapping each terminal color to a tone. */
-
-import { oneLine } from '#src/config/safe-text.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import type { Paint, Palette, Cell as Printed } from '#src/views/columns.ts';
 import type { Cell, Table, Tone } from './model.ts';
 

@@ -2,19 +2,18 @@
  * The problems and waits on the page, with the same wording as `picket status`. Causes come first, so a lost node precedes
  * the services that wait for its fence. Waits that end automatically come last.
  */
-
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { type Code, hasCode } from '#src/conditions/catalog.ts';
-import { aftermath, failoverLine } from '#src/conditions/derived/failover.ts';
-import { redundancy, stateSince } from '#src/conditions/derived/redundancy.ts';
-import { serviceStates } from '#src/conditions/derived/services.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import { since } from '#src/conditions/times.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { type Intentions, toleranceOf } from '#src/reporting/alerts/planned-work.ts';
+import { aftermath, failoverLine } from '#src/views/derived/failover.ts';
+import { redundancy, stateSince } from '#src/views/derived/redundancy.ts';
+import { serviceStates } from '#src/views/derived/services.ts';
+import { type Intentions, toleranceOf } from '#src/views/planned-work.ts';
 import {
   conditionProblem,
   failureProblem,

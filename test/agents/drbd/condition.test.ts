@@ -1,6 +1,7 @@
 /** What each DRBD state means for a service: the promotion rule, device faults and their remedies. */
 import { describe, expect, test } from 'vitest';
-import type { ReplicaState } from '#src/agents/agent.ts';
+import type { DrbdConnection, DrbdResource } from '#src/base/ports.ts';
+import type { ReplicaState } from '#src/config/agent.ts';
 import {
   connectionState,
   copyFault,
@@ -10,8 +11,7 @@ import {
   replicaState,
   unready,
   withStandAlone,
-} from '#src/agents/drbd/condition.ts';
-import type { DrbdConnection, DrbdResource } from '#src/host/ports.ts';
+} from '#src/drbd/condition.ts';
 
 const PEER: DrbdConnection = {
   name: 'peer',

@@ -1,10 +1,10 @@
 /** A DRBD 9 node with `disk none` is not a copy of the data, and is not a failed disk either. */
 import { expect, test } from 'vitest';
-import { faultOf, mayPromote, replicaState, unready } from '#src/agents/drbd/condition.ts';
-import { parseStatusJson } from '#src/agents/drbd/drbd-tools.ts';
+import type { DrbdResource } from '#src/base/ports.ts';
 import { hasAllData } from '#src/cluster/drbd/decision.ts';
 import { whyNotResume } from '#src/cluster/drbd/resume.ts';
-import type { DrbdResource } from '#src/host/ports.ts';
+import { faultOf, mayPromote, replicaState, unready } from '#src/drbd/condition.ts';
+import { parseStatusJson } from '#src/drbd/drbd-tools.ts';
 import { drbdFindings } from '#src/views/doctor/storage.ts';
 import { json9, lost, type Resource9, TIEBREAKER } from './samples.ts';
 

@@ -3,9 +3,9 @@ import { chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
+import type { Command, Drbd } from '#src/base/ports.ts';
+import { createDrbd } from '#src/drbd/drbd-tools.ts';
 import { createCommands } from '#src/host/commands.ts';
-import type { Command, Drbd } from '#src/host/ports.ts';
 import { ODD_9 } from '#test/preflight/drbd/samples.ts';
 import { json9, TEXT_84 } from './samples.ts';
 

@@ -1,8 +1,8 @@
 /** DRBD reports Connected before it has compared the copies, and can still drop the connection as a split brain. */
 import { expect, test } from 'vitest';
-import { replicaState } from '#src/agents/drbd/condition.ts';
-import { parseStatusJson } from '#src/agents/drbd/drbd-tools.ts';
-import { parseStatusText } from '#src/agents/drbd/status-text.ts';
+import { replicaState } from '#src/drbd/condition.ts';
+import { parseStatusJson } from '#src/drbd/drbd-tools.ts';
+import { parseStatusText } from '#src/drbd/status-text.ts';
 import { statusText } from '#test/lab/drbd/forms.ts';
 import { createResource } from '#test/lab/drbd/resource.ts';
 import { json9 } from './samples.ts';

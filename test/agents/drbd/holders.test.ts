@@ -1,11 +1,11 @@
 /** The host has activated a guest's md array on the backing disk of DRBD. */
 import { expect, test } from 'vitest';
-import type { Operation } from '#src/agents/agent.ts';
 import { createDrbdAgent } from '#src/agents/drbd/drbd.ts';
-import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
+import type { Commands } from '#src/base/ports.ts';
 import { prerequisiteRecord } from '#src/cluster/ledger/prerequisite-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
-import type { Commands } from '#src/host/ports.ts';
+import type { Operation } from '#src/config/agent.ts';
+import { createDrbd } from '#src/drbd/drbd-tools.ts';
 import { mayBelongToGuest } from '#src/preflight/disks/guest-arrays.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';

@@ -1,6 +1,6 @@
 /** What the kernel log of DRBD 8.4 proves about a disconnected copy. */
 import { expect, test } from 'vitest';
-import { wasCompared } from '#src/agents/drbd/kernel-log.ts';
+import { wasCompared } from '#src/drbd/kernel-log.ts';
 
 const lost = (disk: string, resource = 'd0'): string =>
   `drbd ${resource}: peer( Primary -> Unknown ) conn( Connected -> NetworkFailure ) pdsk( ${disk} -> DUnknown ) `;

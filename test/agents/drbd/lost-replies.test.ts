@@ -1,9 +1,9 @@
 /** Role changes when a DRBD command hangs, fails halfway, or prints more than its error. */
 import { expect, test } from 'vitest';
-import type { Operation } from '#src/agents/agent.ts';
 import { demote, promote } from '#src/agents/drbd/role.ts';
+import type { Command, CommandOutcome } from '#src/base/ports.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { createClock } from '#src/host/clock.ts';
-import type { Command, CommandOutcome } from '#src/host/ports.ts';
 
 const SECONDARY = 'r0 role:Secondary\n  disk:UpToDate\n  peer role:Secondary\n    peer-disk:UpToDate\n';
 

@@ -1,7 +1,7 @@
 /** How the result of a DRBD monitor affects the guest on the device. */
 import { expect, test } from 'vitest';
-import type { Operation } from '#src/agents/agent.ts';
 import { createDrbdAgent } from '#src/agents/drbd/drbd.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { TEXT_84 } from './samples.ts';

@@ -1,8 +1,8 @@
 /** When a DRBD resource may start without its peer. */
 import { expect, test } from 'vitest';
-import type { Operation } from '#src/agents/agent.ts';
 import { promote, share } from '#src/agents/drbd/role.ts';
-import type { Command, CommandOutcome, Millis } from '#src/host/ports.ts';
+import type { Command, CommandOutcome, Millis } from '#src/base/ports.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { text9 } from './samples.ts';
 
 const ALONE = 'r0 role:Secondary\n  disk:UpToDate\n  peer connection:Connecting\n';

@@ -1,9 +1,8 @@
 /** Parsing of both output formats of `drbdsetup status`. */
-
 import { describe, expect, test } from 'vitest';
-import { copyFault, faultOf, mayPromote, resyncDone, unready } from '#src/agents/drbd/condition.ts';
-import { parseStatusJson } from '#src/agents/drbd/drbd-tools.ts';
-import { parseStatusText } from '#src/agents/drbd/status-text.ts';
+import { copyFault, faultOf, mayPromote, resyncDone, unready } from '#src/drbd/condition.ts';
+import { parseStatusJson } from '#src/drbd/drbd-tools.ts';
+import { parseStatusText } from '#src/drbd/status-text.ts';
 import { drbdFindings, healthyDrbd } from '#src/views/doctor/storage.ts';
 import { json9, OBSERVED_9, type Resource9, TEXT_84, TWO_VOLUMES_9, text9 } from './samples.ts';
 

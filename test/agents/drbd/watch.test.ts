@@ -1,8 +1,8 @@
 /** One program watches all devices, and idle devices need no further programs. */
 import { expect, test } from 'vitest';
-import { createHistoryCheck } from '#src/agents/drbd/kernel-log.ts';
-import { createDrbdWatch } from '#src/agents/drbd/watch.ts';
-import type { DrbdResource } from '#src/host/ports.ts';
+import type { DrbdResource } from '#src/base/ports.ts';
+import { createHistoryCheck } from '#src/drbd/kernel-log.ts';
+import { createDrbdWatch } from '#src/drbd/watch.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 

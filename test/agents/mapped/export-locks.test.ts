@@ -1,8 +1,8 @@
 /** NFS client locks are released for a whole file system, so only its last export may release them. */
 import { expect, it } from 'vitest';
-import type { Agent } from '#src/agents/agent.ts';
 import { preservingLocks } from '#src/agents/mapped/export-locks.ts';
 import { agents } from '#src/agents/registry.ts';
+import type { Agent } from '#src/config/agent.ts';
 import { ports } from '#test/agents/fixture.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 

@@ -3,9 +3,9 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Agent, Operation } from '#src/agents/agent.ts';
 import { parseMounts } from '#src/agents/mapped/mount-table.ts';
 import { agents } from '#src/agents/registry.ts';
+import type { Agent, Operation } from '#src/config/agent.ts';
 import { type Fixture, makeFixture, ports } from '#test/agents/fixture.ts';
 
 let fixture: Fixture;

@@ -1,8 +1,8 @@
 /** GFS2 blocks until a lost node is confirmed off, and so does the OCF agent that monitors it. */
 import { expect, it } from 'vitest';
-import type { Agent, MonitorResult, Operation } from '#src/agents/agent.ts';
 import { instanceName } from '#src/agents/instance.ts';
 import { createExistingTypes } from '#src/agents/rgmanager-types.ts';
+import type { Agent, MonitorResult, Operation } from '#src/config/agent.ts';
 
 const MOUNTS = '51 29 253:0 / /images rw,relatime shared:9 - gfs2 /dev/mapper/vg1-images rw,localflocks\n';
 const SILENT: MonitorResult = { status: 'unknown', reason: 'monitor timed out after 40 s' };

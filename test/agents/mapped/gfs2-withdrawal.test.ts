@@ -1,8 +1,8 @@
 /** Detection of a withdrawn GFS2 file system through the kernel's files. */
 import { expect, it } from 'vitest';
-import type { Agent, Operation, OperationResult } from '#src/agents/agent.ts';
 import { detectingWithdrawal } from '#src/agents/mapped/gfs2-withdrawal.ts';
-import type { Files } from '#src/host/ports.ts';
+import type { Files } from '#src/base/ports.ts';
+import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
 
 const MOUNTS = '51 29 253:0 / /images rw,relatime shared:9 - gfs2 /dev/mapper/vg1-images rw,localflocks\n';
 

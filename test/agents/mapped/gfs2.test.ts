@@ -1,7 +1,7 @@
 /** Checks before a GFS2 mount, which cannot be killed while it waits for locks. */
 import { expect, it } from 'vitest';
-import type { Agent, Operation, OperationResult } from '#src/agents/agent.ts';
 import { mountingGfs2 } from '#src/agents/mapped/gfs2.ts';
+import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
 
 interface Superblock {
   readonly protocol?: string;

@@ -1,7 +1,7 @@
 /** Prerequisites for activating a shared volume group: lvmlockd is running, and the group has locking enabled. */
 import { expect, it } from 'vitest';
-import type { Agent, Operation, OperationResult } from '#src/agents/agent.ts';
 import { withLvmlockd } from '#src/agents/mapped/lvmlockd.ts';
+import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
 
 interface Host {
   /** The lock type of the group; empty for a local group. */

@@ -1,7 +1,7 @@
 /** The LVM commands for a volume that migrates with its guest. */
 import { expect, it } from 'vitest';
-import type { Agent, Operation } from '#src/agents/agent.ts';
 import { movingVolumes } from '#src/agents/mapped/moving-volumes.ts';
+import type { Agent, Operation } from '#src/config/agent.ts';
 
 const started: Operation[] = [];
 const agent = movingVolumes({

@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Agent, Operation } from '#src/agents/agent.ts';
 import { agents } from '#src/agents/registry.ts';
+import type { Agent, Operation } from '#src/config/agent.ts';
 import { type Fixture, makeFixture } from '#test/agents/fixture.ts';
 
 let fixture: Fixture;

@@ -6,7 +6,7 @@ import { migrateArguments, routesTo } from '#src/agents/vm/migrate-command.ts';
 import { findQemu, livingQemu } from '#src/agents/vm/qemu-process.ts';
 import { guestSettings, hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
 import { createVmAgent } from '#src/agents/vm/vm.ts';
-import type { Files } from '#src/host/ports.ts';
+import type { Files } from '#src/base/ports.ts';
 
 type Attributes = Readonly<Record<string, string>>;
 

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { openGuest } from '#src/agents/vm/guest.ts';
 import { awaitHandover } from '#src/agents/vm/handover-guard.ts';
 import { readHandoverNote, writeHandoverNote } from '#src/agents/vm/handover-note.ts';
-import { HostError, type LaunchSpec } from '#src/host/ports.ts';
+import { HostError, type LaunchSpec } from '#src/base/ports.ts';
 import { type Script, SILENCE, scriptLibvirt } from './scripted-libvirt.ts';
 
 const SOURCE = { nodeName: 'n2', addresses: ['192.0.2.1', '192.0.2.2'] };

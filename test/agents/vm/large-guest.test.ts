@@ -1,7 +1,7 @@
 /** The default timeouts of the `vm` agent cover the time to allocate, free, save and restore a large guest's memory. */
 import { describe, expect, it } from 'vitest';
-import type { Operation } from '#src/agents/agent.ts';
-import type { Files, Millis } from '#src/host/ports.ts';
+import type { Files, Millis } from '#src/base/ports.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { LATE, type Script, type ScriptedLibvirt, scriptLibvirt } from './scripted-libvirt.ts';
 
 const OFF = 'shut off (shutdown)';

@@ -1,6 +1,6 @@
 /** Slow, rejected and orphaned migrations, and the monitor results on their source. */
 import { describe, expect, it } from 'vitest';
-import type { MigrationProgress } from '#src/agents/agent.ts';
+import type { MigrationProgress } from '#src/config/agent.ts';
 import {
   LATE,
   type Reply,

@@ -1,9 +1,9 @@
 /** When the agent gives up a migration, and how much bandwidth the migration may use. */
 import { describe, expect, it } from 'vitest';
-import type { MigrationProgress, Operation, OperationResult } from '#src/agents/agent.ts';
 import { migrationTimeout } from '#src/agents/vm/migrate.ts';
 import { createStallDetector } from '#src/agents/vm/migration-stall.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
+import type { MigrationProgress, Operation, OperationResult } from '#src/config/agent.ts';
 import { LATE, type Script, type ScriptedLibvirt, scriptLibvirt } from './scripted-libvirt.ts';
 
 const MINUTE = 60_000;

@@ -1,6 +1,6 @@
 /** `on_shutdown="stay"` applies only with evidence that the guest has powered itself off. */
 import { expect, test } from 'vitest';
-import type { Commands } from '#src/host/ports.ts';
+import type { Commands } from '#src/base/ports.ts';
 import { type Script, scriptLibvirt } from './scripted-libvirt.ts';
 
 const BY_GUEST = 'Shutdown Finished after guest request';

@@ -1,6 +1,6 @@
 /** With rgmanager's `snapshot`, saved memory is restored only once, and never after the disk has changed. */
 import { expect, it } from 'vitest';
-import { HostError } from '#src/host/ports.ts';
+import { HostError } from '#src/base/ports.ts';
 import { LATE, type Script, type ScriptedLibvirt, scriptLibvirt } from './scripted-libvirt.ts';
 
 const OFF = 'shut off';

@@ -1,7 +1,7 @@
 /** A scripted libvirt in virtual time, which records virsh calls and returns prepared replies. */
-import type { Operation } from '#src/agents/agent.ts';
 import { createVmAgent } from '#src/agents/vm/vm.ts';
-import { type Clock, type Commands, type Millis, pause } from '#src/host/ports.ts';
+import { type Clock, type Commands, type Millis, pause } from '#src/base/ports.ts';
+import type { Operation } from '#src/config/agent.ts';
 import type { DaemonOutcome } from '#src/libvirt/daemon-socket.ts';
 import { createTimeline } from '#src/sim/clock.ts';
 import { ports } from '#test/agents/fixture.ts';

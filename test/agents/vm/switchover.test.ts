@@ -1,10 +1,10 @@
 /** The early proof of a handover, on a host whose /proc and libvirt log the tests change. */
 import { expect, it } from 'vitest';
-import type { Operation } from '#src/agents/agent.ts';
 import { openGuest } from '#src/agents/vm/guest.ts';
 import { readHandoverNote } from '#src/agents/vm/handover-note.ts';
 import { watchSwitchover } from '#src/agents/vm/switchover.ts';
-import type { Commands } from '#src/host/ports.ts';
+import type { Commands } from '#src/base/ports.ts';
+import type { Operation } from '#src/config/agent.ts';
 import { createXdrReader, joined, text, word } from '#src/libvirt/xdr.ts';
 import { scriptLibvirt } from './scripted-libvirt.ts';
 

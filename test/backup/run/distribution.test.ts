@@ -1,7 +1,7 @@
 /** A scheduled run on a model of three nodes, whose guests move at random moments. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { distribute } from '#src/apps/backup/run/distribution.ts';
+import { distribute } from '#src/admin/backup/run/distribution.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 
 const NODES = ['n1', 'n2', 'n3'];

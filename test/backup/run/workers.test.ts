@@ -3,12 +3,12 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { runAfterCommand } from '#src/apps/backup/after-command.ts';
-import { createActivityCheck } from '#src/apps/backup/run/activity.ts';
-import { pruneOn, whenTargetHangs } from '#src/apps/backup/run/conclusion.ts';
-import { TICK_MS } from '#src/apps/backup/run/protocol.ts';
-import { startWorker } from '#src/apps/backup/run/worker.ts';
-import { createWorkers } from '#src/apps/backup/run/workers.ts';
+import { runAfterCommand } from '#src/admin/backup/after-command.ts';
+import { createActivityCheck } from '#src/admin/backup/run/activity.ts';
+import { pruneOn, whenTargetHangs } from '#src/admin/backup/run/conclusion.ts';
+import { TICK_MS } from '#src/admin/backup/run/protocol.ts';
+import { startWorker } from '#src/admin/backup/run/worker.ts';
+import { createWorkers } from '#src/admin/backup/run/workers.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 
 const clock = manualClock();

@@ -8,8 +8,8 @@ import {
   firmwareFiles,
   omittedDisks,
   writableDisks,
-} from '#src/apps/backup/source/contents.ts';
-import { createSourcePorts, type SourceFiles } from '#src/apps/backup/source/ports.ts';
+} from '#src/admin/backup/source/contents.ts';
+import { createSourcePorts, type SourceFiles } from '#src/admin/backup/source/ports.ts';
 import { disk, domain, Host, UUID } from './host.ts';
 
 test.each([

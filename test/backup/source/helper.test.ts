@@ -1,8 +1,8 @@
 /** The helper confirms an export only after it has verified it, and always releases the guest. */
 import { expect, test } from 'vitest';
-import { exportGuest } from '#src/apps/backup/source/helper.ts';
-import type { ExportRequest } from '#src/apps/backup/source/protocol.ts';
-import { exportRunning } from '#src/apps/backup/source/running.ts';
+import { exportGuest } from '#src/admin/backup/source/helper.ts';
+import type { ExportRequest } from '#src/admin/backup/source/protocol.ts';
+import { exportRunning } from '#src/admin/backup/source/running.ts';
 import { disk, domain, Host, PATHS, REQUEST } from './host.ts';
 
 interface Case extends Partial<ExportRequest> {

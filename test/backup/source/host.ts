@@ -1,7 +1,7 @@
 /** A model of the host on which the backup helper exports the guest `db`: files in memory, libvirt, and a guest agent. */
-import type { Context } from '#src/apps/backup/source/context.ts';
-import type { SourceFiles } from '#src/apps/backup/source/ports.ts';
-import type { Exit } from '#src/host/remote/port.ts';
+import type { Context } from '#src/admin/backup/source/context.ts';
+import type { SourceFiles } from '#src/admin/backup/source/ports.ts';
+import type { Exit } from '#src/base/remote-port.ts';
 import { type BackupRecord, backupPaths, JOB_SOCKET } from '#src/libvirt/backup-record.ts';
 
 export const UUID = '11111111-2222-4333-8444-555555555555';

@@ -1,6 +1,6 @@
 /** Where the data of an unused device is read, and how a change is detected. */
 import { expect, test } from 'vitest';
-import { findIdleCopy, type IdleCopy } from '#src/apps/backup/source/idle-copy.ts';
+import { findIdleCopy, type IdleCopy } from '#src/admin/backup/source/idle-copy.ts';
 import { Host, ok } from './host.ts';
 
 const find = ({ context }: Host, path = '/dev/vg/db'): Promise<IdleCopy> =>

@@ -1,6 +1,6 @@
 /** The cleanup after a backup thaws the guest and aborts its own job, but never affects another job or instance. */
 import { expect, test } from 'vitest';
-import { release, startGuard } from '#src/apps/backup/source/release.ts';
+import { release, startGuard } from '#src/admin/backup/source/release.ts';
 import type { BackupRecord } from '#src/libvirt/backup-record.ts';
 import { failed, Host, ok, PATHS, SCRATCH_FILE, type Setup } from './host.ts';
 

@@ -1,9 +1,9 @@
 /** The export of a running guest: its consistency, its refusals, and the events that invalidate it. */
 import { expect, test } from 'vitest';
-import { definitionFile } from '#src/apps/backup/source/contents.ts';
-import { runFile } from '#src/apps/backup/source/protocol.ts';
-import { exportRunning } from '#src/apps/backup/source/running.ts';
-import { requireScratchSpace } from '#src/apps/backup/source/scratch.ts';
+import { definitionFile } from '#src/admin/backup/source/contents.ts';
+import { runFile } from '#src/admin/backup/source/protocol.ts';
+import { exportRunning } from '#src/admin/backup/source/running.ts';
+import { requireScratchSpace } from '#src/admin/backup/source/scratch.ts';
 import {
   agent,
   DOMAIN_DIRECTORY,

@@ -1,12 +1,12 @@
 /** The place and the size of the scratch space, and the removal of its volumes. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Context } from '#src/apps/backup/source/context.ts';
-import { runFile } from '#src/apps/backup/source/protocol.ts';
-import { guard } from '#src/apps/backup/source/release.ts';
-import { exportRunning } from '#src/apps/backup/source/running.ts';
-import { openScratch } from '#src/apps/backup/source/scratch.ts';
-import { removeUnusedScratch } from '#src/apps/backup/source/scratch-volume.ts';
+import type { Context } from '#src/admin/backup/source/context.ts';
+import { runFile } from '#src/admin/backup/source/protocol.ts';
+import { guard } from '#src/admin/backup/source/release.ts';
+import { exportRunning } from '#src/admin/backup/source/running.ts';
+import { openScratch } from '#src/admin/backup/source/scratch.ts';
+import { removeUnusedScratch } from '#src/admin/backup/source/scratch-volume.ts';
 import { agent, disk, Host, ok, REQUEST, SCRATCH_FILE } from './host.ts';
 
 const GIB = 2 ** 30;

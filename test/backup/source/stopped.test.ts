@@ -1,9 +1,9 @@
 /** The export of a stopped guest: the disks that it can read, and the events that invalidate it. */
 import { expect, test } from 'vitest';
-import { definitionFile } from '#src/apps/backup/source/contents.ts';
-import type { Context, Source } from '#src/apps/backup/source/context.ts';
-import { runFile } from '#src/apps/backup/source/protocol.ts';
-import { exportStopped } from '#src/apps/backup/source/stopped.ts';
+import { definitionFile } from '#src/admin/backup/source/contents.ts';
+import type { Context, Source } from '#src/admin/backup/source/context.ts';
+import { runFile } from '#src/admin/backup/source/protocol.ts';
+import { exportStopped } from '#src/admin/backup/source/stopped.ts';
 import { disk, domain, Host, ok, type Setup, UUID } from './host.ts';
 
 const { signal } = new AbortController();

@@ -1,7 +1,7 @@
 /** When the backup helper closes the disks without the command, because their storage is stopping. */
 import { expect, test } from 'vitest';
+import { storageCheck } from '#src/admin/backup/source/storage-watch.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { storageCheck } from '#src/apps/backup/source/storage-watch.ts';
 
 const id = 'service:storage@n1';
 

@@ -1,11 +1,11 @@
 /** A change of many services must not keep the thread that sends the heartbeats busy. */
 import { expect, test } from 'vitest';
+import type { Clock } from '#src/base/ports.ts';
 import { heldBy } from '#src/cluster/config/held-back.ts';
 import { MOST_STEPS } from '#src/cluster/config/rollout.ts';
 import { type ChangingService, pendingChange } from '#src/cluster/ledger/config-record.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { findService } from '#src/config/services/find.ts';
-import type { Clock } from '#src/host/ports.ts';
 import { hostObjections } from '#src/resources/node/host-objections.ts';
 import { runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { follows, nextVersion, push, res, svc } from '#test/cluster/support/configs.ts';

@@ -3,9 +3,9 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { Membership } from '#src/membership/membership.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
-import { RECOMMENDED } from '#src/sim/pair/config.ts';
-import { createPair, type Pair } from '#src/sim/pair/pair.ts';
 import { places } from '#test/cluster/support/guests.ts';
+import { RECOMMENDED } from '#test/simulator/pair/config.ts';
+import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
 
 function asOlder({ heartbeat, ...peer }: PeerView): PeerView {
   const abilities = heartbeat?.abilities?.filter((one) => one !== 'safe-defaults') ?? [];

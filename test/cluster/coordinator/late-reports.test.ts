@@ -1,9 +1,8 @@
 /** A member's report is valid only in the view in which it was sent, because it may be outdated in any other. */
-
 import { expect, test } from 'vitest';
+import type { Log } from '#src/base/ports.ts';
 import { createClusterRpc } from '#src/cluster/calls/transport.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
-import type { Log } from '#src/host/ports.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { epoch, member, view } from '#test/membership/support/samples.ts';
 import { entry } from '#test/resources/service-samples.ts';

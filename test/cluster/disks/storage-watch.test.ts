@@ -1,7 +1,7 @@
 /** The schedule and the verdicts of the storage reads, on a simulated clock. */
 import { expect, test } from 'vitest';
+import { type Command, type CommandOutcome, pause } from '#src/base/ports.ts';
 import { createStorageWatch } from '#src/cluster/disks/storage-watch.ts';
-import { type Command, type CommandOutcome, pause } from '#src/host/ports.ts';
 import type { Storage } from '#src/preflight/disks/storage-targets.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 

@@ -1,7 +1,7 @@
 /** /proc/drbd replaces a blocked `drbdsetup status` only for resources that wait for their disks. */
 import { expect, test } from 'vitest';
+import type { DrbdProblem, Files } from '#src/base/ports.ts';
 import { createBlockedQuery } from '#src/cluster/drbd/blocked-query.ts';
-import type { DrbdProblem, Files } from '#src/host/ports.ts';
 
 const PROC = `version: 8.4.11 (api:1/proto:86-101)
  0: cs:NetworkFailure ro:Secondary/Unknown ds:UpToDate/DUnknown C r-----

@@ -1,6 +1,5 @@
 /** Which DRBD copy may be used, by the records of both nodes. */
 import { expect, test } from 'vitest';
-import type { ReplicaState } from '#src/agents/agent.ts';
 import {
   afterAbsence,
   type Copies,
@@ -15,6 +14,7 @@ import {
   whyStale,
 } from '#src/cluster/drbd/copy-rules.ts';
 import type { CopyRecord } from '#src/cluster/ledger/drbd-records.ts';
+import type { ReplicaState } from '#src/config/agent.ts';
 
 const DISCONNECTED: ReplicaState = {
   upToDate: true,

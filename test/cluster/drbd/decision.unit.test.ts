@@ -1,12 +1,11 @@
 /** The decisions behind DRBD's fence-peer handler, as tables. */
-
 import { describe, expect, test } from 'vitest';
-import { withStandAlone } from '#src/agents/drbd/condition.ts';
+import type { DrbdResource } from '#src/base/ports.ts';
 import { nextDrbdState } from '#src/cluster/drbd/call-machine.ts';
 import { createDrbdClaims } from '#src/cluster/drbd/claims.ts';
 import { type DrbdFacts, decideDrbd, type PeerCopy } from '#src/cluster/drbd/decision.ts';
 import { connectionTo, findDrbdPeer } from '#src/cluster/drbd/peer.ts';
-import type { DrbdResource } from '#src/host/ports.ts';
+import { withStandAlone } from '#src/drbd/condition.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 
 const FROZEN: DrbdResource = {

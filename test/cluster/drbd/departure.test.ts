@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Action } from '#src/sim/action.ts';
-import { readScenarioConfig } from '#src/sim/scenario/config.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, statusOf } from '#test/cluster/support/cluster.ts';
+import { readScenarioConfig } from '#test/simulator/scenario/config.ts';
 
 const [WEB, MAIL] = ['service:web', 'service:mail'];
 

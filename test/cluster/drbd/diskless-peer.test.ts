@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { Action } from '#src/sim/action.ts';
 import type { Program } from '#src/sim/processes.ts';
-import { readScenarioConfig } from '#src/sim/scenario/config.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, statusOf } from '#test/cluster/support/cluster.ts';
+import { readScenarioConfig } from '#test/simulator/scenario/config.ts';
 
 /** This service runs on node 2, and uses r1. */
 const MAIL = 'service:mail';

@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Action } from '#src/sim/action.ts';
-import { readScenarioConfig } from '#src/sim/scenario/config.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
+import { readScenarioConfig } from '#test/simulator/scenario/config.ts';
 
 const CUT: Action = { kind: 'cut', from: 1, to: 2, oneWay: false, link: 0 };
 const PATH = 'test/scenarios/clusters/two-node-drbd.xml';

@@ -1,9 +1,8 @@
 /** A copy is reported as outdated only if DRBD's state shows that none of its volumes can be promoted. */
-
 import { expect, test } from 'vitest';
-import { withStandAlone } from '#src/agents/drbd/condition.ts';
+import type { DrbdConnection, DrbdResource } from '#src/base/ports.ts';
 import { createOutdater, type OutdaterDeps } from '#src/cluster/drbd/outdate.ts';
-import type { DrbdConnection, DrbdResource } from '#src/host/ports.ts';
+import { withStandAlone } from '#src/drbd/condition.ts';
 
 const LOST: DrbdConnection = {
   name: 'n2',

@@ -1,9 +1,9 @@
 /** Hung and slow data disks on the reference pair, as a client sees them. The world checks that no write is lost. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { pairXml, RECOMMENDED } from '#src/sim/pair/config.ts';
-import { pullCords, setCable } from '#src/sim/pair/faults.ts';
-import { createPair } from '#src/sim/pair/pair.ts';
 import { sample } from '#test/runner/full-length.ts';
+import { pairXml, RECOMMENDED } from '#test/simulator/pair/config.ts';
+import { pullCords, setCable } from '#test/simulator/pair/faults.ts';
+import { createPair } from '#test/simulator/pair/pair.ts';
 
 async function started(guests = 2, edit = (xml: string) => xml) {
   const pair = createPair({ ...RECOMMENDED, guests }, 1, { generate: (wiring) => edit(pairXml(wiring)) });

@@ -1,11 +1,11 @@
 /** Node 2 of the recommended pair loses its peer and the witness. The simulator checks S1 and S6 at every step. */
 import { expect, test } from 'vitest';
-import { redundancy } from '#src/conditions/derived/redundancy.ts';
 import { useAllData } from '#src/sim/drbd-operator.ts';
-import { CABLE, pairXml, RECOMMENDED } from '#src/sim/pair/config.ts';
-import { pullCords, stopPicket } from '#src/sim/pair/faults.ts';
-import { createPair, type Pair } from '#src/sim/pair/pair.ts';
+import { redundancy } from '#src/views/derived/redundancy.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
+import { CABLE, pairXml, RECOMMENDED } from '#test/simulator/pair/config.ts';
+import { pullCords, stopPicket } from '#test/simulator/pair/faults.ts';
+import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
 
 const COMMAND = 'picket drbd use-data --all node2 --confirm-down';
 

@@ -2,10 +2,10 @@
 import { execFileSync } from 'node:child_process';
 import { appendFile, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
+import type { Files, Log } from '#src/base/ports.ts';
 import { createEventLog, type EventFields, type EventLog } from '#src/cluster/base/event-log.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
-import type { Files, Log } from '#src/host/ports.ts';
 import { tempDirectory } from '#test/api/serve.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';

@@ -1,6 +1,6 @@
 /** A node unfences itself only with quorum, retries with backoff, and succeeds at most once per boot. */
-
 import { expect, test } from 'vitest';
+import type { CommandOutcome } from '#src/base/ports.ts';
 import {
   createUnfenceController,
   type UnfenceController,
@@ -8,7 +8,6 @@ import {
 import type { UnfenceNote } from '#src/cluster/fence-devices/unfence-note.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import { parseMetadata } from '#src/fencing/agents/metadata.ts';
-import type { CommandOutcome } from '#src/host/ports.ts';
 import { UNUSED_BY_PROGRAMS } from '#test/fencing/support/world.ts';
 import { type ManualClock, manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';

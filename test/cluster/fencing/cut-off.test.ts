@@ -1,8 +1,8 @@
 /** How a node in a two-node cluster detects that it is the isolated one. */
 import { expect, test } from 'vitest';
+import type { Commands } from '#src/base/ports.ts';
 import { findCutOff } from '#src/cluster/fencing/cut-off.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
-import type { Commands } from '#src/host/ports.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 
 const WEB = '10.9.0.80';

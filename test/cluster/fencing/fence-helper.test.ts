@@ -1,10 +1,10 @@
 /** A member fences only for its coordinator, only nodes that are lost in its own ledger, and only within that view. */
 import { expect, test } from 'vitest';
+import type { Command, CommandOutcome, Commands } from '#src/base/ports.ts';
 import { createFenceAgentRuns } from '#src/cluster/fencing/agent-runs.ts';
 import { createFenceHelper } from '#src/cluster/fencing/helper.ts';
 import { fenceKey, newFence } from '#src/cluster/ledger/records.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
-import type { Command, CommandOutcome, Commands } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import type { Ledger } from '#src/membership/types.ts';

@@ -1,7 +1,7 @@
 /** The time from which a daemon that started later treats a node as fenced. */
 import { expect, test } from 'vitest';
+import type { Clock } from '#src/base/ports.ts';
 import { createFenceTimes, type FenceTimes } from '#src/cluster/fencing/fence-times.ts';
-import type { Clock } from '#src/host/ports.ts';
 import type { View } from '#src/membership/types.ts';
 import { incarnation, ledgerOf, nodeEntry, record, view } from '#test/membership/support/samples.ts';
 

@@ -1,7 +1,7 @@
 /** Ping as evidence that the host of an unresponsive node has power. */
 import { expect, test } from 'vitest';
+import type { Commands } from '#src/base/ports.ts';
 import { createHostWatch, exclusiveAddresses } from '#src/cluster/fencing/host-watch.ts';
-import type { Commands } from '#src/host/ports.ts';
 import { createClock } from '#src/sim/clock.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { testDisk } from '#test/membership/support/disk.ts';

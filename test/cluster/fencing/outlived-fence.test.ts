@@ -2,9 +2,9 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { copyRecordsOf } from '#src/cluster/ledger/drbd-records.ts';
 import { Membership } from '#src/membership/membership.ts';
-import { CABLE, NODES, RECOMMENDED } from '#src/sim/pair/config.ts';
-import { createPair, type Pair } from '#src/sim/pair/pair.ts';
 import { asked, confirmDown, statusOf } from '#test/cluster/support/cluster.ts';
+import { CABLE, NODES, RECOMMENDED } from '#test/simulator/pair/config.ts';
+import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -2,10 +2,10 @@
 import { describe, expect, test } from 'vitest';
 import type { Action } from '#src/sim/action.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
-import { AS_IN_THE_GUIDE, type Wiring } from '#src/sim/pair/config.ts';
-import { createPair, type Pair } from '#src/sim/pair/pair.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import { asked, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+import { AS_IN_THE_GUIDE, type Wiring } from '#test/simulator/pair/config.ts';
+import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
 
 const BOOT_MS = 20_000;
 

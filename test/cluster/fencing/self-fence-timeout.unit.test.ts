@@ -1,10 +1,10 @@
 /** When a majority may treat a node as reset by its watchdog, given the members' reports and their response times. */
 import { expect, it } from 'vitest';
+import { pause } from '#src/base/ports.ts';
 import { createSelfFenceTimeouts } from '#src/cluster/fencing/self-fence-timeout.ts';
 import { type WatchdogTerms, watchdogKey } from '#src/cluster/ledger/watchdog-terms.ts';
 import { WITNESS_ROLE_KEY, type WitnessRole } from '#src/cluster/ledger/witness-role.ts';
 import type { FenceJob } from '#src/fencing/fence-types.ts';
-import { pause } from '#src/host/ports.ts';
 import { nodeKey } from '#src/membership/ledger.ts';
 import type { Ledger, LedgerRecord } from '#src/membership/types.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';

@@ -1,11 +1,11 @@
 /** A host that has lost only its daemon is fenced only for a service that waits, or on request. */
 import { describe, expect, test } from 'vitest';
 import { commandLine } from '#src/conditions/step.ts';
-import { AS_IN_THE_GUIDE, pairXml, RECOMMENDED, type Wiring } from '#src/sim/pair/config.ts';
-import { setCable } from '#src/sim/pair/faults.ts';
-import { createPair } from '#src/sim/pair/pair.ts';
 import { check } from '#src/views/status/check.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
+import { AS_IN_THE_GUIDE, pairXml, RECOMMENDED, type Wiring } from '#test/simulator/pair/config.ts';
+import { setCable } from '#test/simulator/pair/faults.ts';
+import { createPair } from '#test/simulator/pair/pair.ts';
 
 async function started(wiring: Wiring = RECOMMENDED, edit = (xml: string): string => xml) {
   const pair = createPair(wiring, 1, { generate: () => edit(pairXml(wiring)) });

@@ -1,12 +1,12 @@
 /** What prevents `picket guest add`, what --force overrides, and the resulting messages. */
 import { expect, test } from 'vitest';
+import type { GuestFinding, GuestReport } from '#src/api/types/guest-checks.ts';
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { addGuestToCluster } from '#src/cluster/guests/add.ts';
 import { addSeveralToCluster } from '#src/cluster/guests/add-several.ts';
 import { createGuestCommands } from '#src/cluster/guests/commands.ts';
 import { memoryKey } from '#src/cluster/ledger/memory-records.ts';
 import type { NewGuest } from '#src/cluster/reporter/predictions.ts';
-import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { memoryWarnings } from '#src/reporting/readiness/new-guest.ts';
 import { createSurvey } from '#src/reporting/readiness/survey.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';

@@ -1,11 +1,11 @@
 /** Which differences between two hosts prevent a start. The output of stat, sysfs and udev's database are fakes. */
 import { expect, test } from 'vitest';
+import { readTree } from '#src/base/xml/tree.ts';
 import { acceptDevices } from '#src/cluster/guests/accept-devices.ts';
 import { deletedImages } from '#src/cluster/guests/deleted-images.ts';
 import { createDeviceCheck } from '#src/cluster/guests/device-check.ts';
 import { createStandbyInputs } from '#src/cluster/guests/standby-inputs.ts';
 import { guestKey, obsoleteRecords } from '#src/cluster/ledger/guest-records.ts';
-import { readTree } from '#src/config/xml/tree.ts';
 import { createClock } from '#src/host/clock.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
 import { createDiskIdentities } from '#src/preflight/disks/identity.ts';

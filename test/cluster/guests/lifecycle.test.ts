@@ -1,9 +1,9 @@
 /** The checks before a guest starts: a guest that is running in libvirt on another node is not started. */
 import { expect, test } from 'vitest';
-import type { Operation, OperationResult } from '#src/agents/agent.ts';
 import { createVmAgent } from '#src/agents/vm/vm.ts';
 import { guardGuests } from '#src/cluster/guests/guarded-agents.ts';
 import { createGuestLifecycle } from '#src/cluster/guests/lifecycle.ts';
+import type { Operation, OperationResult } from '#src/config/agent.ts';
 import { virshPorts } from '#test/libvirt/ports.ts';
 
 const START = {

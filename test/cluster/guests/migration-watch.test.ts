@@ -1,10 +1,10 @@
 /** When a node tests its migration connections, and what it reports. */
 import { expect, test } from 'vitest';
+import { type Address, HostError } from '#src/base/ports.ts';
 import { createLiveMedia } from '#src/cluster/guests/live-media.ts';
 import { createMigrationWatch } from '#src/cluster/guests/migration-watch.ts';
 import { createStreamPorts } from '#src/cluster/health/stream-ports.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
-import { type Address, HostError } from '#src/host/ports.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { ledgerOf, record } from '#test/membership/support/samples.ts';

@@ -1,8 +1,8 @@
 /** A failed data disk, or a full or read-only system disk, costs no running service, and gets no host powered off. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { runScenario } from '#src/sim/scenario/run.ts';
-import { parseScenario } from '#src/sim/scenario/text.ts';
+import { runScenario } from '#test/simulator/scenario/run.ts';
+import { parseScenario } from '#test/simulator/scenario/text.ts';
 
 /** Runs the steps on a cluster that has booted, and returns the changes to hosts and services from 100 s on. */
 async function changesIn(cluster: string, steps: string): Promise<readonly string[]> {

@@ -1,12 +1,12 @@
 /** Blocked TCP ports: the periodic probe, the tests of `picket doctor`, and the suggested firewall commands. */
 import { describe, expect, test } from 'vitest';
+import type { NeededPort } from '#src/api/types/host-facts.ts';
+import { HostError, type ProbeResult, type Probes } from '#src/base/ports.ts';
 import type { PortReply } from '#src/cluster/base/call-schemas.ts';
 import { createPortResponder, testPorts } from '#src/cluster/health/port-tests.ts';
 import { createPortWatch } from '#src/cluster/health/port-watch.ts';
 import { firewallOf } from '#src/conditions/firewall.ts';
-import { HostError, type ProbeResult, type Probes } from '#src/host/ports.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
-import type { NeededPort } from '#src/preflight/host-facts.ts';
 import { lineOf } from '#src/views/doctor/finding.ts';
 import { healthyPorts, portFindings } from '#src/views/doctor/ports.ts';
 import { decodeHeartbeat, encodeHeartbeat } from '#src/wire/heartbeat-codec.ts';

@@ -1,8 +1,8 @@
 /** Every member shows a problem of a running resource within seconds. */
 import { expect, onTestFinished, test } from 'vitest';
-import type { Agent, MonitorResult } from '#src/agents/agent.ts';
 import { createRegistry } from '#src/agents/registry.ts';
 import { warningsRecord } from '#src/cluster/ledger/warning-records.ts';
+import type { Agent, MonitorResult } from '#src/config/agent.ts';
 import { simAgent } from '#src/sim/services.ts';
 import { createWorld } from '#src/sim/world.ts';
 import { check } from '#src/views/status/check.ts';

@@ -1,7 +1,7 @@
 /** The thresholds of the state disk's warning. */
 import { expect, test } from 'vitest';
+import { HostError } from '#src/base/ports.ts';
 import { type StateDisk, watchStateDisk } from '#src/cluster/health/state-disk.ts';
-import { HostError } from '#src/host/ports.ts';
 
 const MIB = 1024 * 1024;
 type Reading = readonly [availableMib: number, error?: string];

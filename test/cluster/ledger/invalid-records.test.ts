@@ -1,9 +1,9 @@
 /** Both daemons of the reference pair restart with invalid records, while their guests are running. */
 import { expect, onTestFinished, test } from 'vitest';
 import { configText } from '#src/sim/daemon-run.ts';
-import { NODES, RECOMMENDED } from '#src/sim/pair/config.ts';
-import { createPair } from '#src/sim/pair/pair.ts';
 import { tamper } from '#test/sim/support.ts';
+import { NODES, RECOMMENDED } from '#test/simulator/pair/config.ts';
+import { createPair } from '#test/simulator/pair/pair.ts';
 
 async function restartWithInvalid(keysOf: (service: string) => readonly string[]) {
   const pair = createPair(RECOMMENDED, 1);

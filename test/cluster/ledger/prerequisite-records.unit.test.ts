@@ -1,12 +1,12 @@
 /** When a member must publish the state of its DRBD copies again. */
 import { expect, test } from 'vitest';
-import { copyFault, unready } from '#src/agents/drbd/condition.ts';
-import { parseStatusText } from '#src/agents/drbd/status-text.ts';
 import {
   arePrerequisitesStored,
   prerequisiteRecord,
   prerequisitesKey,
 } from '#src/cluster/ledger/prerequisite-records.ts';
+import { copyFault, unready } from '#src/drbd/condition.ts';
+import { parseStatusText } from '#src/drbd/status-text.ts';
 
 function outdatedCopyWith(peer: string) {
   const resource =

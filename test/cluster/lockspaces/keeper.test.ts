@@ -1,8 +1,8 @@
 /** A node that cannot manage its lockspaces never reports that it has none. */
 import { expect, test } from 'vitest';
+import { type Files, HostError, type LockManager } from '#src/base/ports.ts';
 import type { LockspaceOrder } from '#src/cluster/base/call-schemas.ts';
 import { createLockspaceKeeper } from '#src/cluster/lockspaces/keeper.ts';
-import { type Files, HostError, type LockManager } from '#src/host/ports.ts';
 import { createClock } from '#src/sim/clock.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { SILENT } from '#test/host/silent-log.ts';

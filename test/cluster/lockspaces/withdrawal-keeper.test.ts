@@ -1,8 +1,8 @@
 /** What a node reports after GFS2 has withdrawn there, and what it passes to its kernel when a peer has. */
 import { expect, test } from 'vitest';
+import { HostError, type LockManager, type LockspaceEvent } from '#src/base/ports.ts';
 import type { LockspaceOrder, LockspaceStart } from '#src/cluster/base/call-schemas.ts';
 import { createLockspaceKeeper } from '#src/cluster/lockspaces/keeper.ts';
-import { HostError, type LockManager, type LockspaceEvent } from '#src/host/ports.ts';
 import { createClock } from '#src/sim/clock.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { SILENT } from '#test/host/silent-log.ts';

@@ -1,14 +1,14 @@
 /** `picket drill --watchdog` passes only if the hardware resets the host in time, and never disturbs a guest. */
 import { expect, test } from 'vitest';
 import type { NodeStatus } from '#src/api/types/status.ts';
-import type { Client } from '#src/sim/pair/client.ts';
-import { RECOMMENDED, type Wiring } from '#src/sim/pair/config.ts';
-import { createPair, type Pair } from '#src/sim/pair/pair.ts';
-import { UNAFFECTED } from '#src/sim/pair/trial.ts';
 import { check } from '#src/views/status/check.ts';
 import { readinessNote } from '#src/views/status/readiness.ts';
 import { asked, statusOf } from '#test/cluster/support/cluster.ts';
 import { guestOnEachNode, places, powerLosses } from '#test/cluster/support/guests.ts';
+import type { Client } from '#test/simulator/pair/client.ts';
+import { RECOMMENDED, type Wiring } from '#test/simulator/pair/config.ts';
+import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
+import { UNAFFECTED } from '#test/simulator/pair/trial.ts';
 
 const WAIT_MS = 180_000;
 

@@ -1,13 +1,13 @@
 /** The reference pair changes between the two-node rule and a witness, with the edits of `picket witness`. */
 import { expect, test } from 'vitest';
+import { addWitness, removeSelfFencing, removeWitness } from '#src/admin/setup/edit-witness.ts';
 import { valid } from '#src/apps/cli/setup/ask.ts';
-import { addWitness, removeSelfFencing, removeWitness } from '#src/apps/setup/edit-witness.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { configText } from '#src/sim/daemon-run.ts';
-import { AS_IN_THE_GUIDE, NODES, pairXml } from '#src/sim/pair/config.ts';
-import { createPair, type Pair } from '#src/sim/pair/pair.ts';
-import { readSimulationConfig } from '#src/sim/scenario/config.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
+import { AS_IN_THE_GUIDE, NODES, pairXml } from '#test/simulator/pair/config.ts';
+import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
+import { readSimulationConfig } from '#test/simulator/scenario/config.ts';
 import { operate } from './steps.ts';
 
 const WIRING = { ...AS_IN_THE_GUIDE, witness: true, watchdog: 'fallback' } as const;

@@ -1,9 +1,9 @@
 /** A host keeps what it runs while a majority of the hosts acknowledges it, with or without their daemons. */
 import { expect, test } from 'vitest';
-import { pairXml, RECOMMENDED } from '#src/sim/pair/config.ts';
-import { pullCords, setCable } from '#src/sim/pair/faults.ts';
-import { createPair, type Pair } from '#src/sim/pair/pair.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
+import { pairXml, RECOMMENDED } from '#test/simulator/pair/config.ts';
+import { pullCords, setCable } from '#test/simulator/pair/faults.ts';
+import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
 
 async function started(generate = pairXml) {
   const pair = createPair(RECOMMENDED, 1, { generate });

@@ -1,9 +1,9 @@
 /** What a leaving node of the recommended pair checks and hands over. The failure of the witness is in WITNESS_FAULTS. */
 import { expect, test } from 'vitest';
-import { CABLE, RECOMMENDED } from '#src/sim/pair/config.ts';
-import { pullCords, stopPicket } from '#src/sim/pair/faults.ts';
-import { createPair, type Pair } from '#src/sim/pair/pair.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
+import { CABLE, RECOMMENDED } from '#test/simulator/pair/config.ts';
+import { pullCords, stopPicket } from '#test/simulator/pair/faults.ts';
+import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
 
 test.each([1, 2])("node %i stays if its peer's data disk fails during the drain", async (node) => {
   const pair = createPair(RECOMMENDED, node);

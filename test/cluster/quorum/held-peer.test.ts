@@ -1,11 +1,11 @@
 /** A second fault on the recommended pair, while one host is held because its system disk is read-only. */
 import { expect, test } from 'vitest';
-import type { Client } from '#src/sim/pair/client.ts';
-import { RECOMMENDED } from '#src/sim/pair/config.ts';
-import { setCable } from '#src/sim/pair/faults.ts';
-import { createPair, type Pair } from '#src/sim/pair/pair.ts';
-import { PORTS } from '#src/sim/pair/switch.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
+import type { Client } from '#test/simulator/pair/client.ts';
+import { RECOMMENDED } from '#test/simulator/pair/config.ts';
+import { setCable } from '#test/simulator/pair/faults.ts';
+import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
+import { PORTS } from '#test/simulator/pair/switch.ts';
 
 const UNAFFECTED = ['node 1, 0 boots', 'node 2, 0 boots'];
 

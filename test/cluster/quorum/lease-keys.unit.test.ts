@@ -1,8 +1,8 @@
 /** The witness's key can vote, but can neither grant a lease as a node nor pass for a node's keeper. */
 import { expect, test } from 'vitest';
+import type { Datagrams } from '#src/base/ports.ts';
 import { keeperKeys } from '#src/cluster/quorum/keeper-settings.ts';
 import { type KeeperSettings, runLeaseKeeper } from '#src/cluster/quorum/lease-keeper.ts';
-import type { Datagrams } from '#src/host/ports.ts';
 import { createLeaseGrants } from '#src/membership/lease-grants.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { createDice } from '#src/sim/random.ts';

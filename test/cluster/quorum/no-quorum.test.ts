@@ -1,12 +1,12 @@
 /** What a node does with its services after losing quorum, and what it reports. */
 import { describe, expect, test } from 'vitest';
 import { createNoQuorum } from '#src/cluster/quorum/no-quorum.ts';
-import { redundancy } from '#src/conditions/derived/redundancy.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { createLife } from '#src/sim/life.ts';
 import { createWorldLog } from '#src/sim/log.ts';
 import type { World } from '#src/sim/world-type.ts';
+import { redundancy } from '#src/views/derived/redundancy.ts';
 import { pageView } from '#src/views/web/page-view.ts';
 import {
   eventsOf,

@@ -1,21 +1,21 @@
 /** A pair with a third host that has no vote, and clusters whose missing nodes an operator confirms down. */
 import { describe, expect, test } from 'vitest';
+import type { Problem } from '#src/admin/setup/answers.ts';
+import { clusterText, type NodeAnswers } from '#src/admin/setup/cluster-text.ts';
+import { addNode, removeNode } from '#src/admin/setup/edit-nodes.ts';
+import { removeWitness } from '#src/admin/setup/edit-witness.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
-import type { Problem } from '#src/apps/setup/answers.ts';
-import { clusterText, type NodeAnswers } from '#src/apps/setup/cluster-text.ts';
-import { addNode, removeNode } from '#src/apps/setup/edit-nodes.ts';
-import { removeWitness } from '#src/apps/setup/edit-witness.ts';
+import type { EditedText } from '#src/base/xml/edit.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { moveVote } from '#src/config/edit/node-votes.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { EditedText } from '#src/config/xml/edit.ts';
 import { configText } from '#src/sim/daemon-run.ts';
 import { FENCE_PROGRAM } from '#src/sim/power.ts';
-import { readSimulationConfig } from '#src/sim/scenario/config.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { operate } from '#test/cluster/operations/steps.ts';
 import { isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+import { readSimulationConfig } from '#test/simulator/scenario/config.ts';
 
 const configOf = (xml: string): ClusterConfig => readSimulationConfig(xml, 'cluster.xml').config;
 const range = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);

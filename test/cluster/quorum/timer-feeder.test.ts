@@ -1,12 +1,12 @@
 /** `<bmc_timer>`: which commands the BMC receives, what is reported, and when the node yields to its peer. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { type Files, HostError, type LocalBmc, type LocalTimer } from '#src/base/ports.ts';
 import {
   createTimerFeeder,
   type TimerFeeder,
   type TimerFeederDeps,
 } from '#src/cluster/quorum/timer-feeder.ts';
-import { type Files, HostError, type LocalBmc, type LocalTimer } from '#src/host/ports.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';

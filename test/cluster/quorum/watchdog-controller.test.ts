@@ -1,8 +1,8 @@
 /** How a node handles its watchdog when it leaves, and which timeout it reports to the other nodes. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { HostError, type Watchdog } from '#src/base/ports.ts';
 import { createWatchdogController } from '#src/cluster/quorum/watchdog-controller.ts';
-import { HostError, type Watchdog } from '#src/host/ports.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';

@@ -1,5 +1,6 @@
 /** The transitions of the watchdog's state machine, and the calls to the device that each state allows. */
 import { expect, test } from 'vitest';
+import type { Watchdog } from '#src/base/ports.ts';
 import {
   dueAction,
   NO_WATCHDOG,
@@ -8,7 +9,6 @@ import {
   type WatchdogState,
 } from '#src/cluster/quorum/watchdog-machine.ts';
 import type { FeedingInput } from '#src/cluster/quorum/watchdog-policy.ts';
-import type { Watchdog } from '#src/host/ports.ts';
 
 const settings = { device: '/dev/watchdog0', timeout: 10_000, lease: 5_000, strict: true };
 const device = { identity: 'softdog', timeout: 10_000 } as Watchdog;

@@ -1,9 +1,9 @@
 /** A host without a daemon keeps its guests, unless its peer may be taking them over. See also fencing/sparing.test.ts. */
 import { describe, expect, test } from 'vitest';
-import { AS_IN_THE_GUIDE, RECOMMENDED } from '#src/sim/pair/config.ts';
-import { pullCords, setCable, setDataDisk, stopPicket } from '#src/sim/pair/faults.ts';
-import { createPair } from '#src/sim/pair/pair.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
+import { AS_IN_THE_GUIDE, RECOMMENDED } from '#test/simulator/pair/config.ts';
+import { pullCords, setCable, setDataDisk, stopPicket } from '#test/simulator/pair/faults.ts';
+import { createPair } from '#test/simulator/pair/pair.ts';
 
 async function started(wiring = RECOMMENDED) {
   const pair = createPair(wiring, 1);

@@ -6,15 +6,15 @@ import { toLedger } from '#src/membership/ledger.ts';
 import { expectedFailovers } from '#src/reporting/status/failover-times.ts';
 import { useAllData } from '#src/sim/drbd-operator.ts';
 import { readLedger } from '#src/sim/ledger-file.ts';
-import { pairXml, RECOMMENDED } from '#src/sim/pair/config.ts';
-import { pullCords } from '#src/sim/pair/faults.ts';
-import { createPair, type Pair } from '#src/sim/pair/pair.ts';
-import { readSimulationConfig } from '#src/sim/scenario/config.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import { clusterFindings } from '#src/views/doctor/cluster.ts';
 import { powerLossNotes } from '#src/views/doctor/power-loss.ts';
 import { check } from '#src/views/status/check.ts';
 import { confirmDown, statusOf } from '#test/cluster/support/cluster.ts';
+import { pairXml, RECOMMENDED } from '#test/simulator/pair/config.ts';
+import { pullCords } from '#test/simulator/pair/faults.ts';
+import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
+import { readSimulationConfig } from '#test/simulator/scenario/config.ts';
 
 async function started(): Promise<Pair> {
   const pair = createPair(RECOMMENDED, 1);

@@ -1,7 +1,7 @@
 /** A daemon that restarts within one boot continues as its predecessor, if no node can have continued without it. */
 import { expect, test } from 'vitest';
+import type { Millis } from '#src/base/ports.ts';
 import { createLifeSign, type LifeSign } from '#src/cluster/fencing/life-sign.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 
 const settled = (): Promise<void> => new Promise((done) => setImmediate(done));

@@ -1,9 +1,9 @@
 /** The expected duration of migrations, in plans and in the status. */
 import { expect, test } from 'vitest';
+import type { LinkSpeedPorts } from '#src/base/link-speed.ts';
 import { estimateMigrations } from '#src/cluster/services/migration-estimate.ts';
 import { estimateText } from '#src/conditions/estimate-text.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
-import type { LinkSpeedPorts } from '#src/host/link-speed.ts';
 import { createLinkBudget } from '#src/preflight/guests/link-budget.ts';
 import { createWorld } from '#src/sim/world.ts';
 import { rebootPlanText } from '#src/views/plans.ts';

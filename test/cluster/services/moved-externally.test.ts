@@ -1,8 +1,8 @@
 /** The search for a guest on the other members before it starts, when a member's libvirt does not answer. */
 import { expect, it } from 'vitest';
+import { pause } from '#src/base/ports.ts';
 import type { Perform } from '#src/cluster/services/migration-runner.ts';
 import { findMovedExternally } from '#src/cluster/services/order-runner.ts';
-import { pause } from '#src/host/ports.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 
 it.each([

@@ -1,8 +1,8 @@
 /** The results of many starts are processed in batches. Nothing else is delayed. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import type { Clock } from '#src/base/ports.ts';
 import { createStartBatches, headStartOf } from '#src/cluster/services/start-batches.ts';
-import type { Clock } from '#src/host/ports.ts';
 
 function begin(count: number) {
   const timers = new Set<() => void>();

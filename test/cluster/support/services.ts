@@ -1,8 +1,8 @@
 /** The service controller with simulated nodes that execute every command. */
+import { pause } from '#src/base/ports.ts';
 import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
 import { createServiceController, type ServiceController } from '#src/cluster/services/controller.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import { pause } from '#src/host/ports.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { createClock, createTimeline, type Timeline } from '#src/sim/clock.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';

@@ -1,6 +1,6 @@
 /** ha.cf does not map addresses to nodes, so the import asks the administrator instead of guessing. */
 import { expect, it } from 'vitest';
-import type { GivenAddress } from '#src/config/import/addresses.ts';
+import type { GivenAddress } from '#src/admin/import/addresses.ts';
 import { HA_CF, imported, notesOf, problemsOf, runImport } from './samples.ts';
 
 function given(...options: readonly string[]): readonly GivenAddress[] {

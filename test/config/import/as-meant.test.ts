@@ -1,6 +1,6 @@
 /** Irregular input in ha.cf and haresources: different letter case, unmarked comments and missing values. */
 import { describe, expect, it } from 'vitest';
-import { convertScript } from '#src/config/import/resource-scripts.ts';
+import { convertScript } from '#src/admin/import/resource-scripts.ts';
 import { HA_CF, imported, notesOf, problemsOf, runImport, services } from './samples.ts';
 
 const REMARK = 'if this is the start of a comment, put # before it';

@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { ImportOptions, ImportResult } from '#src/config/import/import.ts';
+import type { ImportOptions, ImportResult } from '#src/admin/import/import.ts';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import { BMC_PASSWORD, startBmc } from '#test/fencing/support/bmc.ts';
 import { realPorts } from '#test/fencing/support/world.ts';

@@ -1,6 +1,6 @@
 /** Every ha.cf directive is either imported or reported with its line. */
 import { describe, expect, it } from 'vitest';
-import { parseHeartbeatTime } from '#src/config/import/ha-cf-lines.ts';
+import { parseHeartbeatTime } from '#src/admin/import/ha-cf-lines.ts';
 import { HA_CF, imported, notesOf, problemsOf, runImport } from './samples.ts';
 
 /** All directives of ha.cf(5), including obsolete ones. */

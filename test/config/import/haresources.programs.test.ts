@@ -1,7 +1,7 @@
 /** Each haresources line becomes a service, and each entry a resource equivalent to Heartbeat's script. */
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { convertScript } from '#src/config/import/resource-scripts.ts';
+import { convertScript } from '#src/admin/import/resource-scripts.ts';
 import { HA_CF, imported, notesOf, problemsOf, runImport, services } from './samples.ts';
 
 function convert(word: string): unknown {

@@ -1,7 +1,7 @@
 /** Sample Heartbeat configurations, and helpers that check the result of importing them. */
+import { formatRemark } from '#src/admin/import/findings.ts';
+import { type ImportOptions, type ImportResult, importHeartbeat } from '#src/admin/import/import.ts';
 import { agents } from '#src/agents/registry.ts';
-import { formatRemark } from '#src/config/import/findings.ts';
-import { type ImportOptions, type ImportResult, importHeartbeat } from '#src/config/import/import.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { formatProblems } from '#src/config/reading/report.ts';

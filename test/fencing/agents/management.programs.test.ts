@@ -1,7 +1,7 @@
 /** The real fence_redfish and fence_ilo, run by the fencer against simulated management controllers. */
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import type { ProcessId } from '#src/base/ports.ts';
 import { checkDevice } from '#src/fencing/agents/calls.ts';
-import type { ProcessId } from '#src/host/ports.ts';
 import { type Certificate, type Controller, selfSigned } from '#test/fencing/support/management.ts';
 import { cycleWithDebianAgent } from '#test/fencing/support/redfish/debian-agent.ts';
 import { smallTree } from '#test/fencing/support/redfish/trees.ts';

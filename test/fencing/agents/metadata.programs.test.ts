@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { type Commands, pause } from '#src/base/ports.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { parseMetadata } from '#src/fencing/agents/metadata.ts';
-import { type Commands, pause } from '#src/host/ports.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { agentDirectory } from '#test/fencing/support/agents.ts';
 import { realPorts } from '#test/fencing/support/world.ts';

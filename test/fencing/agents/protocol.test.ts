@@ -1,9 +1,9 @@
 import { chmod, readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { CommandOutcome } from '#src/base/ports.ts';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import type { AgentAction, Answer } from '#src/fencing/drivers/driver.ts';
 import { readOutcome } from '#src/fencing/drivers/program/index.ts';
-import type { CommandOutcome } from '#src/host/ports.ts';
 import { type AgentDirectory, agentDirectory } from '#test/fencing/support/agents.ts';
 import { device, realPorts } from '#test/fencing/support/world.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isSecretName } from '#src/config/secrets/secret-parts.ts';
+import { isSecretName } from '#src/base/secrets/secret-parts.ts';
 import { redact } from '#src/fencing/drivers/output.ts';
 
 test.each([

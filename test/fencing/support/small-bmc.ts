@@ -1,7 +1,7 @@
 /** Runs the small BMC on loopback in the test process, until the test finishes. */
 import { onTestFinished } from 'vitest';
+import type { Millis } from '#src/base/ports.ts';
 import type { FenceDevice } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { type RunResult, run } from '#test/lab/run.ts';
 import { type SimulatedChassis, simulatedChassis } from '#test/lab/small-bmc/chassis.ts';
 import { type SmallBmc, type SmallBmcOptions, serveSmallBmc } from '#test/lab/small-bmc/serve.ts';

@@ -1,7 +1,7 @@
 /** Intercepts the datagrams of the built-in agent, so that a test can drop, delay or modify them. */
 import { setTimeout } from 'node:timers/promises';
+import type { Datagrams } from '#src/base/ports.ts';
 import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
-import type { Datagrams } from '#src/host/ports.ts';
 import { NO_PROGRAMS, realPorts } from './world.ts';
 
 /** Forwards a datagram by calling `pass`, which a filter may skip, delay, repeat or call with other data. */

@@ -1,4 +1,5 @@
 /** Shared helpers for the fencing tests: a readable log, devices, and waiting for progress. */
+import type { Clock, Commands, Log, LogFields, Millis } from '#src/base/ports.ts';
 import type { FenceDevice, FenceMethod } from '#src/config/model.ts';
 import type { FenceJob, FenceProgress, FenceRequest } from '#src/fencing/fence-types.ts';
 import { type FencerPorts, startFence } from '#src/fencing/fencer.ts';
@@ -7,7 +8,6 @@ import { createCommands } from '#src/host/commands.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
 import { createFiles } from '#src/host/files.ts';
 import { createHttps } from '#src/host/https.ts';
-import type { Clock, Commands, Log, LogFields, Millis } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { missedDeadline } from '#test/runner/deadline.ts';
 

@@ -1,7 +1,7 @@
 /** Two hosts with systemd, SSH and libvirt, and a guest `db` with two disks, for the tests of `picket guest backup`. */
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
-import { runFile } from '#src/apps/backup/source/protocol.ts';
+import { runFile } from '#src/admin/backup/source/protocol.ts';
 import { type ConsoleLine, domainXml, readConsole } from '#test/lab/guest/guest.ts';
 import type { Lab } from '#test/lab/lab.ts';
 import { installLibvirt, libvirtMissing } from '#test/lab/libvirt.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { runFile } from '#src/apps/backup/source/protocol.ts';
+import { runFile } from '#src/admin/backup/source/protocol.ts';
 import { assembleGuest } from '#test/lab/guest/guest.ts';
 import { addDisk } from '#test/lab/libvirt.ts';
 import { until } from '#test/lab/until.ts';

@@ -1,7 +1,7 @@
 /** A guest on a SAN is restored to given paths, and is reverted to a snapshot. The tests share a cluster. */
 import { readFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import { DEFINITION_FILE } from '#src/apps/storage/guest-addition.ts';
+import { DEFINITION_FILE } from '#src/admin/storage/guest-addition.ts';
 import { PICKET_WITH_POOL } from '#test/lab/cloud/hosts.ts';
 import { assembleGuest, guestDisk } from '#test/lab/guest/guest.ts';
 import { addDisk } from '#test/lab/libvirt.ts';

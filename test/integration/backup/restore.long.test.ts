@@ -1,7 +1,7 @@
 /** `picket guest import`, `backup` and `restore` with real libvirt, swtpm, SSH and daemons. The tests share a cluster. */
 import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { DEFINITION_FILE } from '#src/apps/storage/guest-addition.ts';
+import { DEFINITION_FILE } from '#src/admin/storage/guest-addition.ts';
 import { createRepository, PASSWORD } from '#test/backup/restic-repository.ts';
 import { PICKET_WITH_POOL } from '#test/lab/cloud/hosts.ts';
 import { assembleGuest, domainXml, guestDisk, guestUuid, readConsole } from '#test/lab/guest/guest.ts';

@@ -1,7 +1,7 @@
 /** Scheduled backups on a pair that `picket init` has set up, with a guest on each host. The tests share the cluster. */
 import { cp, readdir, readFile, writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { MIB } from '#src/apps/storage/values.ts';
+import { MIB } from '#src/admin/storage/values.ts';
 import { createRepository, PASSWORD } from '#test/backup/restic-repository.ts';
 import { assembleGuest, domainXml, guestDisk } from '#test/lab/guest/guest.ts';
 import { addDisk } from '#test/lab/libvirt.ts';

@@ -1,12 +1,12 @@
 /** The changes that `picket guest revert` makes to cluster.xml, with real daemons. These hosts have no LVM for the command. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { holdGuest, releaseGuest } from '#src/apps/backup/restore/held-guest.ts';
-import { idleService, idleSteps } from '#src/apps/backup/snapshot/idle-service.ts';
+import { holdGuest, releaseGuest } from '#src/admin/backup/restore/held-guest.ts';
+import { idleService, idleSteps } from '#src/admin/backup/snapshot/idle-service.ts';
+import type { Cluster } from '#src/admin/storage/node.ts';
+import { runAll } from '#src/admin/storage/plan.ts';
+import { applyEdit, checkEdit } from '#src/admin/storage/services.ts';
 import { good } from '#src/apps/cli/setup/change.ts';
-import type { Cluster } from '#src/apps/storage/node.ts';
-import { runAll } from '#src/apps/storage/plan.ts';
-import { applyEdit, checkEdit } from '#src/apps/storage/services.ts';
 import { addDisk } from '#src/config/edit/add-disk.ts';
 import { diskElements } from '#src/config/edit/add-guest.ts';
 import { startOrder } from '#src/config/resources/order.ts';

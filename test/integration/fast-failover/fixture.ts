@@ -1,7 +1,7 @@
 /** Shared by the tests of fast_failover: a cluster as `picket init` configures it, and the assertions for a failover. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect } from 'vitest';
-import { createQueue } from '#src/host/queue.ts';
+import { createQueue } from '#src/base/queue.ts';
 import { followEvents, getStatus } from '#test/lab/control.ts';
 import { bmcsFor, bootScript, type Initialized, initialize } from '#test/lab/initialized.ts';
 import { clusterFile, SOCKET } from '#test/lab/picket.ts';

@@ -4,13 +4,13 @@
  */
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { mediaDirectory } from '#src/admin/storage/guest-media.ts';
+import { drivesOf } from '#src/admin/storage/managed-guest.ts';
+import { createNode, fail } from '#src/admin/storage/node.ts';
+import { execute } from '#src/admin/storage/plan.ts';
 import { createControlClient } from '#src/api/client.ts';
 import { good } from '#src/apps/cli/setup/change.ts';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
-import { mediaDirectory } from '#src/apps/storage/guest-media.ts';
-import { drivesOf } from '#src/apps/storage/managed-guest.ts';
-import { createNode, fail } from '#src/apps/storage/node.ts';
-import { execute } from '#src/apps/storage/plan.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createRandom } from '#src/host/random.ts';
 import { openRemoteHost } from '#src/host/remote/client.ts';

@@ -4,10 +4,10 @@
  */
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { element } from '#src/apps/storage/copies/definition.ts';
-import { withCpu } from '#src/apps/storage/guest-cpu.ts';
-import { createNode, type Node } from '#src/apps/storage/node.ts';
-import { renderTree } from '#src/config/xml/tree.ts';
+import { element } from '#src/admin/storage/copies/definition.ts';
+import { withCpu } from '#src/admin/storage/guest-cpu.ts';
+import { createNode, type Node } from '#src/admin/storage/node.ts';
+import { renderTree } from '#src/base/xml/tree.ts';
 import { type BareHosts, createBareHosts } from '#test/lab/bare-hosts.ts';
 import type { Guest } from '#test/lab/libvirt.ts';
 import { ifThorough } from '#test/runner/full-length.ts';

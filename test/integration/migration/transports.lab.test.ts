@@ -1,6 +1,6 @@
 /** The transports for a migration between two real libvirts, and the errors when the target refuses one. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { OperationResult } from '#src/agents/agent.ts';
+import type { OperationResult } from '#src/config/agent.ts';
 import { type Guest, libvirtMissing } from '#test/lab/libvirt.ts';
 import { openTransports, TLS_URI, type Transports } from '#test/lab/transports.ts';
 import { type GuestFixture, makeGuestFixture } from '../support/guest-agent-fixture.ts';

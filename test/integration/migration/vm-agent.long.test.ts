@@ -1,6 +1,6 @@
 /** Migrations by the `vm` agent between two real libvirts: completed, canceled, refused and interrupted. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { MigrationProgress, OperationResult } from '#src/agents/agent.ts';
+import type { MigrationProgress, OperationResult } from '#src/config/agent.ts';
 import { libvirtMissing, libvirtUri } from '#test/lab/libvirt.ts';
 import { until } from '#test/lab/until.ts';
 import { ifThorough } from '#test/runner/full-length.ts';

@@ -1,7 +1,7 @@
 /** Trial starts against a real libvirt that, as on a host, runs QEMU as its own user and changes the owner of its files. */
 import { writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { readTree } from '#src/config/xml/tree.ts';
+import { readTree } from '#src/base/xml/tree.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { reuseConnections } from '#src/libvirt/idle-connections.ts';
 import { SCRATCH, STAND_IN } from '#src/libvirt/stand-in-name.ts';

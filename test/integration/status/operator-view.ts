@@ -5,10 +5,10 @@
 import { chmod, mkdir, writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { offlineReason } from '#src/conditions/derived/redundancy.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import { generateKey } from '#src/config/key-file.ts';
 import { createRandom } from '#src/host/random.ts';
+import { offlineReason } from '#src/views/derived/redundancy.ts';
 import { getStatus } from '#test/lab/control.ts';
 import { PICKET_HOME } from '#test/lab/install.ts';
 import { createLab, type Lab, labMissing } from '#test/lab/lab.ts';

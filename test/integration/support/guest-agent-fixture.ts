@@ -1,10 +1,10 @@
 /** Two lab hosts, each with a libvirt and a `vm` agent that is called as the daemon would call it. */
-import type { Agent, Operation } from '#src/agents/agent.ts';
 import { createVmAgent } from '#src/agents/vm/vm.ts';
+import type { Commands, Files, Program } from '#src/base/ports.ts';
+import type { Agent, Operation } from '#src/config/agent.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
-import type { Commands, Files, Program } from '#src/host/ports.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { createLab, type Lab } from '#test/lab/lab.ts';
 import { installLibvirt, type LibvirtHosts } from '#test/lab/libvirt.ts';

@@ -4,7 +4,7 @@
  * unless a test links their directory to a shared one.
  */
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import type { Disk, DiskHandle, Pool, Storage } from '#src/apps/storage/designs/design.ts';
+import type { Disk, DiskHandle, Pool, Storage } from '#src/admin/storage/designs/design.ts';
 
 const TAGS = '/run/lun-tags';
 

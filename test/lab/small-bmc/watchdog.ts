@@ -76,7 +76,7 @@ export function drive(timer: WatchdogTimer, timeoutMs: number, what: 'feed' | 's
 }
 
 /**
- * Uses a plain file as /dev/watchdog, as src/host/watchdog.ts does. Each appended byte feeds the timer, and V stops it. The
+ * Uses a plain file as /dev/watchdog, as src/host/watchdog/watchdog.ts does. Each appended byte feeds the timer, and V stops it. The
  * file is emptied first. The returned function stops following it.
  */
 export function followDevice(path: string, written: (what: 'feed' | 'stop') => void): () => void {

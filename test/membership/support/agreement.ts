@@ -1,6 +1,5 @@
 /** The agreement on node 2, with a disk whose writes can be held and peers whose replies the test controls. */
-
-import type { Log } from '#src/host/ports.ts';
+import type { Log } from '#src/base/ports.ts';
 import { Agreement } from '#src/membership/agreement.ts';
 import { mergeLedgers } from '#src/membership/ledger.ts';
 import { type DurableState, type LedgerStore, NOTHING_KNOWN } from '#src/membership/ledger-store.ts';

@@ -1,5 +1,5 @@
 /** A simulated disk with the files of one daemon. */
-import type { Files } from '#src/host/ports.ts';
+import type { Files } from '#src/base/ports.ts';
 import { createTimeline, type Timeline } from '#src/sim/clock.ts';
 import { createDisk, type Disk } from '#src/sim/disk.ts';
 import { createFiles } from '#src/sim/files.ts';

@@ -1,6 +1,6 @@
 /** The messages for each wrong setting in a DRBD resource definition. */
 import { expect, test } from 'vitest';
-import { parseDefinitions } from '#src/preflight/drbd/definitions.ts';
+import { parseDefinitions } from '#src/drbd/definitions.ts';
 import { resourceComplaints } from '#src/preflight/drbd/resource-check.ts';
 import type { DrbdUse } from '#src/preflight/drbd/use.ts';
 import { GOOD_9, GOOD_84, mesh9, ODD_9, ODD_84 } from './samples.ts';

@@ -1,7 +1,7 @@
 /** Parsing the output of `drbdadm dump-xml`, including damaged and truncated output. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { parseDefinitions, valuesOf } from '#src/preflight/drbd/definitions.ts';
+import { parseDefinitions, valuesOf } from '#src/drbd/definitions.ts';
 import { damaged, forAll } from '#test/parsers/damaged.ts';
 import { GOOD_9, GOOD_84, ODD_9, ODD_84 } from './samples.ts';
 

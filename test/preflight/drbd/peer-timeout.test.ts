@@ -1,6 +1,6 @@
 /** The DRBD settings for which doctor suggests a shorter wait for a hung peer. */
 import { expect, test } from 'vitest';
-import { hasLongPeerTimeout } from '#src/preflight/drbd/peer-timeout.ts';
+import { hasLongPeerTimeout } from '#src/drbd/peer-timeout.ts';
 
 test.each<[Record<string, string>, boolean]>([
   [{}, true],

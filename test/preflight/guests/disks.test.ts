@@ -1,9 +1,8 @@
 /** Identifying the disk behind a path. The sample output is from drbd-utils 9.22 and util-linux 2.38. */
-
 import { expect, test } from 'vitest';
+import type { CommandOutcome, FileStat } from '#src/base/ports.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { CommandOutcome, FileStat } from '#src/host/ports.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { compareHosts } from '#src/preflight/guests/comparison.ts';
 import { bypassedDrbd, disksHere } from '#src/preflight/guests/disk-check.ts';

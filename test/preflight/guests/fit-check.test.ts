@@ -1,9 +1,9 @@
 /** The check of a guest accepts every route that its migration would use. */
 import { expect, test } from 'vitest';
 import { good } from '#src/apps/cli/setup/change.ts';
+import type { Command } from '#src/base/ports.ts';
 import { createMigrationWatch } from '#src/cluster/guests/migration-watch.ts';
 import { createClock } from '#src/host/clock.ts';
-import type { Command } from '#src/host/ports.ts';
 import { testConnection, testMigrationTarget } from '#src/preflight/guests/connection.ts';
 import { findPeers } from '#src/preflight/guests/fit-check.ts';
 

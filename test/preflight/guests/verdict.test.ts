@@ -1,6 +1,6 @@
 /** Problems that require comparing hosts: different disks at one path, different guests with one name, duplicates. */
 import { describe, expect, test } from 'vitest';
-import type { GuestFit, HostGuest } from '#src/preflight/guests/guest-types.ts';
+import type { GuestFit, HostGuest } from '#src/api/types/guest-checks.ts';
 import {
   type ClusterFacts,
   type NodeFits,

@@ -1,8 +1,8 @@
 /** What each kind of target receives for an alert, and how a failed delivery is explained. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import type { Command, CommandOutcome, PostOutcome } from '#src/base/ports.ts';
 import type { AlertTarget } from '#src/config/model.ts';
-import type { Command, CommandOutcome, PostOutcome } from '#src/host/ports.ts';
 import type { Alert } from '#src/reporting/alerts/alert.ts';
 import { deliver } from '#src/reporting/alerts/channels/deliver.ts';
 import { bodyOf, subjectOf } from '#src/reporting/alerts/channels/text.ts';

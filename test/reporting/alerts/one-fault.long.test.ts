@@ -1,13 +1,13 @@
 /** The alerts of the reference pair: a few with the right cause for each fault, and none for routine operations. */
 import { expect, test } from 'vitest';
-import { BLACKOUTS } from '#src/sim/pair/blackouts.ts';
-import { AS_IN_THE_GUIDE, RECOMMENDED } from '#src/sim/pair/config.ts';
-import { FAULTS } from '#src/sim/pair/faults.ts';
-import { OPERATIONS } from '#src/sim/pair/operations.ts';
-import type { Trial } from '#src/sim/pair/trial.ts';
-import { WITNESS_FAULTS } from '#src/sim/pair/witness-faults.ts';
 import { check } from '#src/views/status/check.ts';
 import { sample, thorough } from '#test/runner/full-length.ts';
+import { BLACKOUTS } from '#test/simulator/pair/blackouts.ts';
+import { AS_IN_THE_GUIDE, RECOMMENDED } from '#test/simulator/pair/config.ts';
+import { FAULTS } from '#test/simulator/pair/faults.ts';
+import { OPERATIONS } from '#test/simulator/pair/operations.ts';
+import type { Trial } from '#test/simulator/pair/trial.ts';
+import { WITNESS_FAULTS } from '#test/simulator/pair/witness-faults.ts';
 import { type AlertedPair, MINUTE, startAlertedPair } from './alerted-pair.ts';
 
 const FAILOVER = /^NODE (stopped responding|is lost)/;

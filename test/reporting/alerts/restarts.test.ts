@@ -4,10 +4,10 @@ import type { Alert } from '#src/reporting/alerts/alert.ts';
 import type { Notification } from '#src/reporting/alerts/notifier.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import type { SimulatedNode } from '#src/sim/node.ts';
-import { AS_IN_THE_GUIDE } from '#src/sim/pair/config.ts';
 import type { Program } from '#src/sim/processes.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import { asked, eventsOf, isWhole } from '#test/cluster/support/cluster.ts';
+import { AS_IN_THE_GUIDE } from '#test/simulator/pair/config.ts';
 import { type AlertedPair, MINUTE, PROGRAM, startAlertedPair } from './alerted-pair.ts';
 
 const XML = `${PROGRAM}<alert ping="http://switch.invalid/id" interval="10s"/>`;

@@ -1,9 +1,9 @@
 /** Which node sends an alert or a ping, across restarts and failed deliveries, and during planned work. */
 import { expect, test } from 'vitest';
 import { CALLS } from '#src/cluster/base/calls.ts';
-import { AS_IN_THE_GUIDE } from '#src/sim/pair/config.ts';
-import { pullCords, stopPicket } from '#src/sim/pair/faults.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
+import { AS_IN_THE_GUIDE } from '#test/simulator/pair/config.ts';
+import { pullCords, stopPicket } from '#test/simulator/pair/faults.ts';
 import { type AlertedPair, MINUTE, PROGRAM, startAlertedPair } from './alerted-pair.ts';
 
 const WITH_PING = `${PROGRAM}<alert ping="http://switch.invalid/id" interval="10s"/>`;

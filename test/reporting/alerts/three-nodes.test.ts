@@ -1,6 +1,6 @@
 /** The alerts and pings of a cluster with three nodes. */
 import { expect, test } from 'vitest';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Alert } from '#src/reporting/alerts/alert.ts';
 import type { Action } from '#src/sim/action.ts';
 import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';

@@ -1,6 +1,6 @@
 /** Which firewalls prove that the guests on br0 are cut off. */
 import { expect, test } from 'vitest';
-import type { CommandOutcome } from '#src/host/ports.ts';
+import type { CommandOutcome } from '#src/base/ports.ts';
 import { dropsEverything } from '#src/reporting/networks/firewall.ts';
 
 function drops(program: string, stdout: string): Promise<boolean> {

@@ -1,6 +1,6 @@
 /** The evidence that a port collects, and the verdicts that the reference pair cannot produce. */
 import { expect, test } from 'vitest';
-import type { Files } from '#src/host/ports.ts';
+import type { Files } from '#src/base/ports.ts';
 import { judge } from '#src/reporting/networks/judge.ts';
 import { createProber } from '#src/reporting/networks/prober.ts';
 import { loadProvenPaths } from '#src/reporting/networks/proven-paths.ts';

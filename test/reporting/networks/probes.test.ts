@@ -1,11 +1,11 @@
-/** Faults of the guests' network that leave the carrier intact. src/sim/pair/faults.ts has the time limits. */
+/** Faults of the guests' network that leave the carrier intact. test/simulator/pair/faults.ts has the time limits. */
 import { expect, onTestFinished, test } from 'vitest';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { networksOf } from '#src/cluster/ledger/network-records.ts';
-import { AS_IN_THE_GUIDE, LAN, NODES, pairXml } from '#src/sim/pair/config.ts';
-import { createPair, type Pair } from '#src/sim/pair/pair.ts';
 import { asked, statusOf } from '#test/cluster/support/cluster.ts';
 import { places } from '#test/cluster/support/guests.ts';
+import { AS_IN_THE_GUIDE, LAN, NODES, pairXml } from '#test/simulator/pair/config.ts';
+import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
 
 function newPair(attributes = ''): Pair {
   const generate: typeof pairXml = (wiring) => pairXml(wiring).replace('<rm', `$& ${attributes}`);

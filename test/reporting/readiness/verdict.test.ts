@@ -1,11 +1,10 @@
 /** The verdict for given ledgers. */
-
 import { expect, test } from 'vitest';
+import { NO_LOG } from '#src/base/ports.ts';
 import { fitnessKey, fitnessRecord } from '#src/cluster/ledger/fitness-records.ts';
 import { readinessSummary } from '#src/conditions/readiness.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { NO_LOG } from '#src/host/ports.ts';
 import { assessMembers, type VerdictInput } from '#src/reporting/readiness/verdict.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { simulatedAgents } from '#src/sim/agents.ts';

@@ -3,11 +3,11 @@ import { expect, onTestFinished, test } from 'vitest';
 import { palette } from '#src/apps/cli/shared/terminal.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { AS_IN_THE_GUIDE, CABLE, NODES } from '#src/sim/pair/config.ts';
-import { createPair, type Pair } from '#src/sim/pair/pair.ts';
 import { nodeSentences } from '#src/views/status/nodes.ts';
 import { readinessImpact, readinessProblems } from '#src/views/status/readiness.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
+import { AS_IN_THE_GUIDE, CABLE, NODES } from '#test/simulator/pair/config.ts';
+import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
 
 async function startedPair(): Promise<Pair> {
   const pair = createPair(AS_IN_THE_GUIDE, 1);

@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 import type { FailoverStatus } from '#src/api/types/fencing-status.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { type FenceRecord, newFence } from '#src/cluster/ledger/records.ts';
-import { aftermath, failoverLine } from '#src/conditions/derived/failover.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { lastFailover, observedFailovers } from '#src/reporting/status/last-failover.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
+import { aftermath, failoverLine } from '#src/views/derived/failover.ts';
+import { lastFailover, observedFailovers } from '#src/views/last-failover.ts';
 import { eventsOf, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { epoch, ledgerOf, record } from '#test/membership/support/samples.ts';
 

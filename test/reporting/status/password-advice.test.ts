@@ -1,12 +1,12 @@
 /** The advice to correct a password appears only if the password can be the cause of the failure. */
 import { expect, test } from 'vitest';
+import { NO_LOG } from '#src/base/ports.ts';
 import { correctDevice } from '#src/cluster/fencing/status.ts';
 import type { FenceRecord } from '#src/cluster/ledger/records.ts';
 import { testDevice } from '#src/fencing/agents/calls.ts';
 import { powerOff } from '#src/fencing/attempt.ts';
 import { type AgentPorts, type Failed, failed } from '#src/fencing/drivers/driver.ts';
 import { createClock } from '#src/host/clock.ts';
-import { NO_LOG } from '#src/host/ports.ts';
 import { deviceWarnings } from '#src/reporting/status/fencing.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { device } from '#test/fencing/support/world.ts';

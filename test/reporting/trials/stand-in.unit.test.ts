@@ -1,7 +1,7 @@
 /** What a stand-in keeps of its guest, and what the direct checks cover instead. */
 import { expect, test } from 'vitest';
-import { readTree } from '#src/config/xml/tree.ts';
-import type { Command } from '#src/host/ports.ts';
+import type { Command } from '#src/base/ports.ts';
+import { readTree } from '#src/base/xml/tree.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { sweepStandIn } from '#src/preflight/guests/stand-in-removal.ts';
 import { explainRefusal } from '#src/preflight/guests/trial-errors.ts';

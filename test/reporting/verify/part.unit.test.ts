@@ -1,7 +1,7 @@
 /** The periodic verification on a model of DRBD 8.4. test/vm/witness-verify.test.ts uses the kernel. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { parseStatusText } from '#src/agents/drbd/status-text.ts';
 import { differencesKey } from '#src/cluster/ledger/difference-records.ts';
+import { parseStatusText } from '#src/drbd/status-text.ts';
 import type { PartContext } from '#src/reporting/part.ts';
 import { createVerification } from '#src/reporting/verify/part.ts';
 import { fakeContext } from '../fake-context.ts';

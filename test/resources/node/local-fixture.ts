@@ -1,8 +1,8 @@
 /** A test bed for local services, with real agents, real programs and a temporary directory. */
-import type { AgentRegistry } from '#src/agents/agent.ts';
 import { createOcfAgent } from '#src/agents/ocf.ts';
 import { createProcessAgent } from '#src/agents/process.ts';
 import { createRegistry } from '#src/agents/registry.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ActionOverride, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { createLocalServices } from '#src/resources/node/local-services.ts';

@@ -1,7 +1,7 @@
 /** The local side of a live migration: what may be running here, and the effect of a stop or a restart. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import type { Agent, Migration } from '#src/agents/agent.ts';
 import { createRegistry } from '#src/agents/registry.ts';
+import type { Agent, Migration } from '#src/config/agent.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { until } from '#test/host/until.ts';

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createProcessAgent } from '#src/agents/process.ts';
 import { parseRecord } from '#src/agents/process-record.ts';
 import { createRegistry } from '#src/agents/registry.ts';
-import type { ProcessId } from '#src/host/ports.ts';
+import type { ProcessId } from '#src/base/ports.ts';
 import { effectiveTiming } from '#src/resources/node/resource-timing.ts';
 import { until } from '#test/host/until.ts';
 import { every, type LocalFixture, makeLocalFixture, program, web } from './local-fixture.ts';

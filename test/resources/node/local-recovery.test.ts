@@ -3,8 +3,8 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { createProcessAgent } from '#src/agents/process.ts';
 import { createRegistry } from '#src/agents/registry.ts';
+import type { ProcessId } from '#src/base/ports.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
-import type { ProcessId } from '#src/host/ports.ts';
 import { parseJournal } from '#src/resources/node/journal-format.ts';
 import { ports } from '#test/agents/fixture.ts';
 import { until } from '#test/host/until.ts';

@@ -1,9 +1,9 @@
 /** Independent subtrees of local services, which are restarted or left stopped separately when they fail. */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Agent } from '#src/agents/agent.ts';
 import { parseRecord } from '#src/agents/process-record.ts';
 import { createRegistry } from '#src/agents/registry.ts';
+import type { Agent } from '#src/config/agent.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { until } from '#test/host/until.ts';

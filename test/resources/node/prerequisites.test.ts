@@ -1,12 +1,11 @@
 /** `drbdadm adjust` forbids two Primaries, so it must not coincide with a migration. */
-
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import type { OperationResult } from '#src/agents/agent.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
+import type { OperationResult } from '#src/config/agent.ts';
 import { createPrerequisiteKeeper, type PrerequisiteDeps } from '#src/resources/node/prerequisites.ts';
-import { RECOMMENDED } from '#src/sim/pair/config.ts';
-import { createPair } from '#src/sim/pair/pair.ts';
+import { RECOMMENDED } from '#test/simulator/pair/config.ts';
+import { createPair } from '#test/simulator/pair/pair.ts';
 import { program, web } from './local-fixture.ts';
 
 test.each([1, 5])('no resource is restored until the source has released it (seed %i)', async (seed) => {

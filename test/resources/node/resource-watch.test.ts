@@ -1,6 +1,6 @@
 /** The schedule of monitor depths for one resource, in virtual time. */
 import { describe, expect, it } from 'vitest';
-import type { AgentTiming, MonitorResult } from '#src/agents/agent.ts';
+import type { AgentTiming, MonitorResult } from '#src/config/agent.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import type { ResourceRunner } from '#src/resources/node/resource-runner.ts';
 import { effectiveTiming } from '#src/resources/node/resource-timing.ts';

@@ -1,7 +1,7 @@
 /** After an agent times out, nothing is reported as stopped until the agent has actually finished. */
 import { expect, it } from 'vitest';
-import type { Agent } from '#src/agents/agent.ts';
 import { createRegistry } from '#src/agents/registry.ts';
+import type { Agent } from '#src/config/agent.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { simAgent } from '#src/sim/services.ts';

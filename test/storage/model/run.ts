@@ -1,11 +1,11 @@
 /** Runs a storage command against the model in virtual time, and injects faults. */
 import { setImmediate } from 'node:timers/promises';
+import { createNode, fail } from '#src/admin/storage/node.ts';
+import { execute } from '#src/admin/storage/plan.ts';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
-import { createNode, fail } from '#src/apps/storage/node.ts';
-import { execute } from '#src/apps/storage/plan.ts';
-import { type Clock, HostError } from '#src/host/ports.ts';
+import { type Clock, HostError } from '#src/base/ports.ts';
+import type { RemoteHost } from '#src/base/remote-port.ts';
 import { createRandom } from '#src/host/random.ts';
-import type { RemoteHost } from '#src/host/remote/port.ts';
 import { configOf, createClient } from './daemon.ts';
 import { DRBD_CHANGES, DRBD_QUERIES } from './drbd.ts';
 import { LIBVIRT_CHANGES, LIBVIRT_QUERIES } from './libvirt.ts';

@@ -1,6 +1,5 @@
 /** `picket guest list-backups` and `verify-backups`. They also work without picketd. */
 import { basename } from 'node:path';
-import type { ControlClient } from '#src/api/client.ts';
 import {
   byCluster,
   isShortSource,
@@ -8,19 +7,20 @@ import {
   openSource,
   targetOf,
   timeOf,
-} from '#src/apps/backup/catalog.ts';
-import { openStore } from '#src/apps/backup/open.ts';
-import { refuseSecret } from '#src/apps/backup/restic/location.ts';
-import { isFuture } from '#src/apps/backup/selection.ts';
-import { configuredTarget } from '#src/apps/backup/settings.ts';
-import type { Backup, ListedBackup } from '#src/apps/backup/store.ts';
-import { reportDamage } from '#src/apps/backup/verification/damage.ts';
-import { progressMeter } from '#src/apps/storage/progress.ts';
-import { sizeText } from '#src/apps/storage/values.ts';
-import { oneLine } from '#src/config/safe-text.ts';
+} from '#src/admin/backup/catalog.ts';
+import { openStore } from '#src/admin/backup/open.ts';
+import { refuseSecret } from '#src/admin/backup/restic/location.ts';
+import { isFuture } from '#src/admin/backup/selection.ts';
+import { configuredTarget } from '#src/admin/backup/settings.ts';
+import type { Backup, ListedBackup } from '#src/admin/backup/store.ts';
+import { reportDamage } from '#src/admin/backup/verification/damage.ts';
+import { progressMeter } from '#src/admin/storage/progress.ts';
+import { sizeText } from '#src/admin/storage/values.ts';
+import type { ControlClient } from '#src/api/client.ts';
+import { errorMessage } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { publicTarget } from '#src/config/secrets/backup-credentials.ts';
 import { createClock } from '#src/host/clock.ts';
-import { errorMessage } from '#src/host/ports.ts';
 import { CliError } from '../shared/run.ts';
 import { print, printError } from '../shared/terminal.ts';
 import { table } from '../storage/list-command.ts';

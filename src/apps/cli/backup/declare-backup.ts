@@ -79,14 +79,14 @@ export function declareBackup(program: Command, end: End): void {
     .option('--test', 'test the settings on standard input')
     .option('--unit-result', 'report an early failure of picket-backup.service')
     .action(async ({ release, worker, scheduled, test, unitResult }: HelperOptions, command: Command) => {
-      if (release !== undefined) return (await import('#src/apps/backup/source/release.ts')).guard(release);
+      if (release !== undefined) return (await import('#src/admin/backup/source/release.ts')).guard(release);
       if (process.stdin.isTTY)
         throw new CliError('this command is internal; see picket guest backup --help', 2);
       if (worker) return end(command, (await import('./worker-command.ts')).serveWorker);
       if (scheduled) return end(command, (await import('./scheduled-command.ts')).runSchedule);
       if (test) return end(command, (await import('./test-command.ts')).testSettings);
       if (unitResult) {
-        const { reportUnitResult } = await import('#src/apps/backup/run/unit-result.ts');
+        const { reportUnitResult } = await import('#src/admin/backup/run/unit-result.ts');
         return end(command, (client) => reportUnitResult(client, process.env));
       }
       await (await import('./helper-command.ts')).serveBackup();

@@ -1,10 +1,9 @@
 /** Declares `picket guest restore` and `picket guest import`. */
-
 import { type Command, InvalidArgumentError } from 'commander';
-import type { RecoveryRequest } from '#src/apps/backup/recovery/plan.ts';
-import type { RestoreRequest } from '#src/apps/backup/restore/guest-restore.ts';
-import type { Backup } from '#src/apps/backup/store.ts';
-import type { ImportRequest } from '#src/apps/storage/copies/guest-import.ts';
+import type { RecoveryRequest } from '#src/admin/backup/recovery/plan.ts';
+import type { RestoreRequest } from '#src/admin/backup/restore/guest-restore.ts';
+import type { Backup } from '#src/admin/backup/store.ts';
+import type { ImportRequest } from '#src/admin/storage/copies/guest-import.ts';
 import { type GuestAddOptions, guestAttributes } from '../guest/add.ts';
 import { CliError } from '../shared/run.ts';
 import { IF_NEEDED } from '../shared/subcommand.ts';
@@ -56,11 +55,11 @@ function requireConsistent(source: string | undefined, options: Options): void {
 }
 
 async function plannerOf(source: string | undefined, request: Options): Promise<Planner> {
-  const { configuredTarget } = await import('#src/apps/backup/settings.ts');
-  const { openStore } = await import('#src/apps/backup/open.ts');
-  const { reportingDamage, reportingStore } = await import('#src/apps/backup/verification/damage.ts');
+  const { configuredTarget } = await import('#src/admin/backup/settings.ts');
+  const { openStore } = await import('#src/admin/backup/open.ts');
+  const { reportingDamage, reportingStore } = await import('#src/admin/backup/verification/damage.ts');
   if (request.all === true) {
-    const { recoveryPlanner } = await import('#src/apps/backup/recovery/plan.ts');
+    const { recoveryPlanner } = await import('#src/admin/backup/recovery/plan.ts');
     let planner: Planner | undefined;
     return async (cluster) => {
       planner ??= recoveryPlanner(
@@ -70,8 +69,8 @@ async function plannerOf(source: string | undefined, request: Options): Promise<
       return planner(cluster);
     };
   }
-  const { openSource, targetOf } = await import('#src/apps/backup/catalog.ts');
-  const { planGuestRestore } = await import('#src/apps/backup/restore/guest-restore.ts');
+  const { openSource, targetOf } = await import('#src/admin/backup/catalog.ts');
+  const { planGuestRestore } = await import('#src/admin/backup/restore/guest-restore.ts');
   // A backup that finishes while the prompt is open must not replace the one that was shown.
   let backup: Backup | undefined;
   return async (cluster) => {
@@ -154,7 +153,7 @@ export function declareRestore(guest: Command, run: Run): void {
     .action(async (source: string, options: ImportRequest & GuestAddOptions, command: Command) => {
       const request = { ...options, attributes: guestAttributes(options) };
       const given = /\/|\.(xml|ova|ovf|vmx)$/i.test(source) ? file(source) : source;
-      const { planGuestImport } = await import('#src/apps/storage/copies/guest-import.ts');
+      const { planGuestImport } = await import('#src/admin/storage/copies/guest-import.ts');
       await run(command, (cluster) => planGuestImport(cluster, given, request), 'change-degraded');
     });
 }

@@ -1,8 +1,8 @@
 /** Declares `picket guest snapshot` and `picket guest revert`. */
 import { type Command, InvalidArgumentError } from 'commander';
-import type { RevertRequest } from '#src/apps/backup/snapshot/revert.ts';
-import { durationHelp, parseDuration } from '#src/config/duration.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { RevertRequest } from '#src/admin/backup/snapshot/revert.ts';
+import { durationHelp, parseDuration } from '#src/base/duration.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { CliError } from '../shared/run.ts';
 import { file, LINK, planned, type Run } from '../storage/options.ts';
 
@@ -40,11 +40,11 @@ export function declareSnapshot(guest: Command, run: Run): void {
       if (options.delete === true) {
         if ((options.pool ?? options.link ?? options.scratch) !== undefined)
           throw new CliError('--delete cannot be combined with --pool, --link or --scratch', 2);
-        const { planSnapshotDelete } = await import('#src/apps/backup/snapshot/delete.ts');
+        const { planSnapshotDelete } = await import('#src/admin/backup/snapshot/delete.ts');
         return run(command, (cluster) => planSnapshotDelete(cluster, name, options.keepDisks));
       }
       if (options.keepDisks === true) throw new CliError('--keep-disks requires --delete', 2);
-      const { planSnapshot } = await import('#src/apps/backup/snapshot/take.ts');
+      const { planSnapshot } = await import('#src/admin/backup/snapshot/take.ts');
       const { snapshotSource } = await import('./snapshot-source.ts');
       await run(command, (cluster) =>
         planSnapshot(cluster, name, snapshotSource(cluster, name, options.scratch), options),
@@ -63,7 +63,7 @@ export function declareSnapshot(guest: Command, run: Run): void {
       'continue even if a node fails a check, and power the guest off if it does not shut down',
     )
     .action(async (name: string, options: RevertRequest, command: Command) => {
-      const { planRevert } = await import('#src/apps/backup/snapshot/revert.ts');
+      const { planRevert } = await import('#src/admin/backup/snapshot/revert.ts');
       await run(command, (cluster) => planRevert(cluster, name, options), 'change-degraded');
     });
 }

@@ -1,16 +1,16 @@
 /** `picket backup-helper`: exchanges messages with `picket guest backup` on standard input and output. */
 import { createInterface } from 'node:readline';
-import { createControlClient } from '#src/api/client.ts';
-import { exportGuest } from '#src/apps/backup/source/helper.ts';
+import { exportGuest } from '#src/admin/backup/source/helper.ts';
 import {
   type ExportRequest,
   KEEPALIVE_MS,
   type Reply,
   type Request,
-} from '#src/apps/backup/source/protocol.ts';
+} from '#src/admin/backup/source/protocol.ts';
+import { createControlClient } from '#src/api/client.ts';
+import { parseJson } from '#src/base/json.ts';
+import { errorMessage, type Millis } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
-import { parseJson } from '#src/host/json.ts';
-import { errorMessage, type Millis } from '#src/host/ports.ts';
 import { socketPath } from '../shared/socket-path.ts';
 
 /** sshd takes hours to detect that the client's host has crashed. */

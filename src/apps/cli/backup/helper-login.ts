@@ -1,13 +1,13 @@
 /** Starts the backup helper or a worker on a node. ssh never prompts, because a backup usually runs unattended. */
+import { type Connection, connectHelper } from '#src/admin/backup/capture/connection.ts';
+import type { WorkerSettings } from '#src/admin/backup/run/protocol.ts';
+import { startWorker, type Worker } from '#src/admin/backup/run/worker.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { type Connection, connectHelper } from '#src/apps/backup/capture/connection.ts';
-import type { WorkerSettings } from '#src/apps/backup/run/protocol.ts';
-import { startWorker, type Worker } from '#src/apps/backup/run/worker.ts';
+import { HostError, type Program } from '#src/base/ports.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorCode } from '#src/host/host-error.ts';
 import { commandFile } from '#src/host/installation.ts';
-import { HostError, type Program } from '#src/host/ports.ts';
 import { asRoot, logIn, loginsTo, SSH_FAILED } from '../setup/login.ts';
 import { CliError } from '../shared/run.ts';
 

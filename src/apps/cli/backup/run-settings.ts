@@ -1,12 +1,12 @@
 /** Combines the options of `picket guest backup` with the stored settings, and validates them. */
 import { resolve } from 'node:path';
-import { openStore } from '#src/apps/backup/open.ts';
-import { RESTIC_PREFIX } from '#src/apps/backup/restic/location.ts';
-import { parsePolicy } from '#src/apps/backup/retention/policy.ts';
-import type { WorkerSettings } from '#src/apps/backup/run/protocol.ts';
-import { NO_TARGET, parseIncremental, parseRate } from '#src/apps/backup/settings.ts';
+import { openStore } from '#src/admin/backup/open.ts';
+import { RESTIC_PREFIX } from '#src/admin/backup/restic/location.ts';
+import { parsePolicy } from '#src/admin/backup/retention/policy.ts';
+import type { WorkerSettings } from '#src/admin/backup/run/protocol.ts';
+import { NO_TARGET, parseIncremental, parseRate } from '#src/admin/backup/settings.ts';
+import type { Variables } from '#src/base/environment-file.ts';
 import { listed } from '#src/conditions/format.ts';
-import type { Variables } from '#src/config/environment-file.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { CliError } from '../shared/run.ts';

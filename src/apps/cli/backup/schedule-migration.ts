@@ -1,20 +1,19 @@
 /** Moves the schedule from the backup.env files of 0.3.0 to cluster.xml. */
-
+import { type LegacySettings, legacySettings, TIMER_LINK } from '#src/admin/backup/legacy-settings.ts';
+import { openStore } from '#src/admin/backup/open.ts';
+import { localTimeZone } from '#src/admin/backup/schedule.ts';
+import { readIfPresent } from '#src/admin/backup/stored-schedule.ts';
+import { type Cluster, fail, type Node } from '#src/admin/storage/node.ts';
+import { settled } from '#src/admin/storage/plan.ts';
+import { requireOk } from '#src/admin/storage/services.ts';
 import type { ControlClient } from '#src/api/client.ts';
-import { type LegacySettings, legacySettings, TIMER_LINK } from '#src/apps/backup/legacy-settings.ts';
-import { openStore } from '#src/apps/backup/open.ts';
-import { localTimeZone } from '#src/apps/backup/schedule.ts';
-import { readIfPresent } from '#src/apps/backup/stored-schedule.ts';
-import { type Cluster, fail, type Node } from '#src/apps/storage/node.ts';
-import { settled } from '#src/apps/storage/plan.ts';
-import { requireOk } from '#src/apps/storage/services.ts';
+import { parseVariables, type Variables } from '#src/base/environment-file.ts';
+import { sameJson } from '#src/base/json.ts';
 import { listed } from '#src/conditions/format.ts';
 import { BACKUP_SETTINGS } from '#src/config/backup-recipes.ts';
 import { withBackup } from '#src/config/edit/backup.ts';
-import { parseVariables, type Variables } from '#src/config/environment-file.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { BackupConfig, ClusterConfig } from '#src/config/model.ts';
-import { sameJson } from '#src/host/json.ts';
 import { good } from '../setup/change.ts';
 import { withCluster } from '../storage/connect.ts';
 import { withSecrets } from './schedule-settings.ts';

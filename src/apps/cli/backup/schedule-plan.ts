@@ -1,24 +1,29 @@
 /** `picket guest schedule`: tests the settings on the online nodes, and writes them to cluster.xml. */
-
+import { openStore } from '#src/admin/backup/open.ts';
+import { RESTIC_PREFIX } from '#src/admin/backup/restic/location.ts';
+import { requireNothingExpired } from '#src/admin/backup/retention/default-policy.ts';
+import { parsePolicy } from '#src/admin/backup/retention/policy.ts';
+import { currentPeriod, localTimeZone } from '#src/admin/backup/schedule.ts';
+import {
+  environmentOf,
+  localPath,
+  parseIncremental,
+  parseRate,
+  SERVICE,
+} from '#src/admin/backup/settings.ts';
+import { type Cluster, fail, type Node, namesOf, USUAL } from '#src/admin/storage/node.ts';
+import { onEach, type Plan, type Step, settled } from '#src/admin/storage/plan.ts';
+import { requireOk } from '#src/admin/storage/services.ts';
+import { requireSharedDirectory } from '#src/admin/storage/shared-directory.ts';
+import { sizeText } from '#src/admin/storage/values.ts';
 import type { ControlClient } from '#src/api/client.ts';
-import { openStore } from '#src/apps/backup/open.ts';
-import { RESTIC_PREFIX } from '#src/apps/backup/restic/location.ts';
-import { requireNothingExpired } from '#src/apps/backup/retention/default-policy.ts';
-import { parsePolicy } from '#src/apps/backup/retention/policy.ts';
-import { currentPeriod, localTimeZone } from '#src/apps/backup/schedule.ts';
-import { environmentOf, localPath, parseIncremental, parseRate, SERVICE } from '#src/apps/backup/settings.ts';
-import { type Cluster, fail, type Node, namesOf, USUAL } from '#src/apps/storage/node.ts';
-import { onEach, type Plan, type Step, settled } from '#src/apps/storage/plan.ts';
-import { requireOk } from '#src/apps/storage/services.ts';
-import { requireSharedDirectory } from '#src/apps/storage/shared-directory.ts';
-import { sizeText } from '#src/apps/storage/values.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { listed } from '#src/conditions/format.ts';
 import { upgradeRefusal } from '#src/conditions/upgrade.ts';
 import { backupChanges, omittedGuests } from '#src/config/backup.ts';
 import { BACKUP_SETTINGS } from '#src/config/backup-recipes.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { BackupConfig } from '#src/config/model.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { differingNodes, editableConfig, legacySchedules, unlistedGuests } from './schedule-migration.ts';
 import { changedSettings, guestsToOmit, type ScheduleOptions, withSecrets } from './schedule-settings.ts';
 

@@ -1,10 +1,9 @@
 /** Derives `<backup>` and the omitted guests from the options of `picket guest schedule`. */
-
 import { resolve } from 'node:path';
-import type { Environment } from '#src/apps/backup/programs.ts';
-import { RESTIC_PREFIX } from '#src/apps/backup/restic/location.ts';
-import { overriding, PASSWORDS } from '#src/apps/backup/settings.ts';
-import { fail, type Node, readAll } from '#src/apps/storage/node.ts';
+import type { Environment } from '#src/admin/backup/programs.ts';
+import { RESTIC_PREFIX } from '#src/admin/backup/restic/location.ts';
+import { overriding, PASSWORDS } from '#src/admin/backup/settings.ts';
+import { fail, type Node, readAll } from '#src/admin/storage/node.ts';
 import { listed } from '#src/conditions/format.ts';
 import { isSecretVariable } from '#src/config/backup.ts';
 import { BACKUP_DEFAULTS, KEEP_ALL } from '#src/config/grammar/backup.ts';

@@ -1,16 +1,15 @@
 /** `picket backup-helper --scheduled`: the hourly run of picket-backup.service on each node. */
-
+import { legacySettings, legacyVariables, retireLegacyFiles } from '#src/admin/backup/legacy-settings.ts';
+import { localTimeZone } from '#src/admin/backup/schedule.ts';
+import { environmentOf } from '#src/admin/backup/settings.ts';
+import { storedSchedule, storedVersion } from '#src/admin/backup/stored-schedule.ts';
+import { waitFor } from '#src/admin/storage/plan.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { retryTemporary } from '#src/api/client-error.ts';
-import { legacySettings, legacyVariables, retireLegacyFiles } from '#src/apps/backup/legacy-settings.ts';
-import { localTimeZone } from '#src/apps/backup/schedule.ts';
-import { environmentOf } from '#src/apps/backup/settings.ts';
-import { storedSchedule, storedVersion } from '#src/apps/backup/stored-schedule.ts';
-import { waitFor } from '#src/apps/storage/plan.ts';
+import { errorMessage, type Millis } from '#src/base/ports.ts';
 import { BACKUP_SETTINGS } from '#src/config/backup-recipes.ts';
 import type { BackupConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
-import { errorMessage, type Millis } from '#src/host/ports.ts';
 import { print, printError } from '../shared/terminal.ts';
 import { type BackupOptions, backUpGuests } from './backup-command.ts';
 import { migrateSchedule } from './schedule-migration.ts';

@@ -1,8 +1,8 @@
 /** Reads a guest for its snapshot through the backup helper. */
-import { type CaptureDeps, withExport } from '#src/apps/backup/capture/capture.ts';
-import { configuredScratch } from '#src/apps/backup/settings.ts';
-import type { SnapshotSource } from '#src/apps/backup/snapshot/take.ts';
-import type { Cluster } from '#src/apps/storage/node.ts';
+import { type CaptureDeps, withExport } from '#src/admin/backup/capture/capture.ts';
+import { configuredScratch } from '#src/admin/backup/settings.ts';
+import type { SnapshotSource } from '#src/admin/backup/snapshot/take.ts';
+import type { Cluster } from '#src/admin/storage/node.ts';
 import { good } from '../setup/change.ts';
 import { printError } from '../shared/terminal.ts';
 import { connectTo } from './helper-login.ts';

@@ -1,9 +1,8 @@
 /** `picket backup-helper --test`: verifies that this node can perform a scheduled run with the settings on standard input. */
-
+import { runProgram } from '#src/admin/backup/programs.ts';
+import { environmentOf } from '#src/admin/backup/settings.ts';
 import { type ControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
-import { runProgram } from '#src/apps/backup/programs.ts';
-import { environmentOf } from '#src/apps/backup/settings.ts';
-import type { Variables } from '#src/config/environment-file.ts';
+import type { Variables } from '#src/base/environment-file.ts';
 import type { BackupConfig } from '#src/config/model.ts';
 import { errorCode } from '#src/host/host-error.ts';
 import { good } from '../setup/change.ts';

@@ -1,34 +1,33 @@
 /** `picket backup-helper --worker`: saves guests, and verifies and removes old backups for `picket guest backup`, on standard input and output. */
-
 import { createInterface } from 'node:readline';
-import type { ControlClient } from '#src/api/client.ts';
-import { retryTemporary } from '#src/api/client-error.ts';
-import { type CaptureDeps, captureGuest, previewBackup } from '#src/apps/backup/capture/capture.ts';
-import { refuseSystemDisk } from '#src/apps/backup/directory/target.ts';
-import { openStore } from '#src/apps/backup/open.ts';
-import { RESTIC_PREFIX } from '#src/apps/backup/restic/location.ts';
-import { applyRetention } from '#src/apps/backup/retention/apply.ts';
-import { parsePolicy } from '#src/apps/backup/retention/policy.ts';
-import { createActivityCheck, keepProbing, query, touchDurably } from '#src/apps/backup/run/activity.ts';
-import { cacheFileOf, requireMounted, scheduledStore } from '#src/apps/backup/run/own-schedule.ts';
+import { type CaptureDeps, captureGuest, previewBackup } from '#src/admin/backup/capture/capture.ts';
+import { refuseSystemDisk } from '#src/admin/backup/directory/target.ts';
+import { openStore } from '#src/admin/backup/open.ts';
+import { RESTIC_PREFIX } from '#src/admin/backup/restic/location.ts';
+import { applyRetention } from '#src/admin/backup/retention/apply.ts';
+import { parsePolicy } from '#src/admin/backup/retention/policy.ts';
+import { createActivityCheck, keepProbing, query, touchDurably } from '#src/admin/backup/run/activity.ts';
+import { cacheFileOf, requireMounted, scheduledStore } from '#src/admin/backup/run/own-schedule.ts';
 import {
   TICK_MS,
   type WorkerCalls,
   type WorkerMessage,
   type WorkerRequest,
   type WorkerSettings,
-} from '#src/apps/backup/run/protocol.ts';
-import { CLOSE_MS } from '#src/apps/backup/run/worker.ts';
-import { localPath } from '#src/apps/backup/settings.ts';
-import type { BackupStore } from '#src/apps/backup/store.ts';
-import { reportDamage } from '#src/apps/backup/verification/damage.ts';
-import { saveVerified } from '#src/apps/backup/verification/replacement.ts';
-import { verifyInTurn } from '#src/apps/backup/verification/rotation.ts';
-import { createVerifier, type Verifier } from '#src/apps/backup/verification/verifier.ts';
+} from '#src/admin/backup/run/protocol.ts';
+import { CLOSE_MS } from '#src/admin/backup/run/worker.ts';
+import { localPath } from '#src/admin/backup/settings.ts';
+import type { BackupStore } from '#src/admin/backup/store.ts';
+import { reportDamage } from '#src/admin/backup/verification/damage.ts';
+import { saveVerified } from '#src/admin/backup/verification/replacement.ts';
+import { verifyInTurn } from '#src/admin/backup/verification/rotation.ts';
+import { createVerifier, type Verifier } from '#src/admin/backup/verification/verifier.ts';
+import type { ControlClient } from '#src/api/client.ts';
+import { retryTemporary } from '#src/api/client-error.ts';
+import { parseJson } from '#src/base/json.ts';
+import { errorMessage, type Millis, pause } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorCode } from '#src/host/host-error.ts';
-import { parseJson } from '#src/host/json.ts';
-import { errorMessage, type Millis, pause } from '#src/host/ports.ts';
 import { good } from '../setup/change.ts';
 import { CliError } from '../shared/run.ts';
 import { connectTo } from './helper-login.ts';

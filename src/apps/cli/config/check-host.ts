@@ -1,5 +1,6 @@
 /** Host checks for `picket check`: which node this host is, and which prerequisites it is missing. */
 import { agents } from '#src/agents/registry.ts';
+import type { Files, Millis } from '#src/base/ports.ts';
 import type { ClusterConfig, ConfigProblem, NodeConfig } from '#src/config/model.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
 import { createProblems } from '#src/config/reading/problems.ts';
@@ -7,7 +8,6 @@ import { parseXml } from '#src/config/xml/parse.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createKernel } from '#src/host/kernel.ts';
-import type { Files, Millis } from '#src/host/ports.ts';
 import { checkHost, selectRequirements } from '#src/preflight/check-host.ts';
 import { questionsOf, type ReadText } from '#src/preflight/questions.ts';
 import { parseJournal } from '#src/resources/node/journal-format.ts';

@@ -2,8 +2,8 @@
 import type { Command } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
 import type { ConfigDocument, ConfigPushResult, ConfigVersion } from '#src/api/types/commands.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { since, stamp } from '#src/conditions/times.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import { columns } from '#src/views/columns.ts';

@@ -4,8 +4,8 @@
  */
 import { readdirSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import type { Clock } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
-import type { Clock } from '#src/host/ports.ts';
 import { cutPower, DIRECTORY_PREFIX } from './power.ts';
 
 async function clear(directory: string, clock: Clock): Promise<void> {

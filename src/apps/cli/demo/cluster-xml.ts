@@ -1,5 +1,5 @@
 /** Generates cluster.xml for the temporary clusters of the demo, the benchmarks and the integration tests. */
-import { escaped } from '#src/config/xml/attributes.ts';
+import { escaped } from '#src/base/xml/attributes.ts';
 
 export interface GeneratedCluster {
   readonly name: string;

@@ -5,8 +5,8 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { errorMessage, type Host, type Random } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
-import { errorMessage, type Host, type Random } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { cutPower, processesOf } from './power.ts';
 

@@ -1,5 +1,5 @@
 /** Selects and formats the demo's events. Each is shown once and in order, although every node reports it. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { columns, type Paint, type Palette } from '#src/views/columns.ts';
 import type { Seen } from './observer.ts';
 

@@ -2,8 +2,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Host } from '#src/base/ports.ts';
 import { commandFile } from '#src/host/installation.ts';
-import type { Host } from '#src/host/ports.ts';
 import { cutPower } from './power.ts';
 
 export interface LocalNode {

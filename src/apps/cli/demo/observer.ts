@@ -1,8 +1,7 @@
 /** Follows the events of all demo nodes, and lets the scenario wait for them with a timeout. */
-
 import { createControlClient } from '#src/api/client.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import type { LocalNode } from './node.ts';
 
 export interface Seen {

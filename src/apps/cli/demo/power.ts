@@ -7,7 +7,7 @@
  * permissions of the user who started the node.
  */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { type Clock, pause } from '#src/host/ports.ts';
+import { type Clock, pause } from '#src/base/ports.ts';
 
 /** The name prefix of every demo directory. No other directory is ever removed. */
 export const DIRECTORY_PREFIX = 'picket-demo-';

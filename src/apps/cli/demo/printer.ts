@@ -1,5 +1,5 @@
 /** Prints the demo as it runs. Events are delayed briefly so that they can be printed in chronological order. */
-import { type Cancel, type Clock, type Millis, pause } from '#src/host/ports.ts';
+import { type Cancel, type Clock, type Millis, pause } from '#src/base/ports.ts';
 import { type Palette, wrap } from '#src/views/columns.ts';
 import type { Act } from './explanations.ts';
 import { narrator } from './narration.ts';

@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { askForLink, webPlaces } from '#src/api/web-links.ts';
+import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import { commandFile } from '#src/host/installation.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import { user } from '../shared/user.ts';
 import type { LocalNode } from './node.ts';
 

@@ -1,14 +1,13 @@
 /** `picket doctor` without arguments: checks all nodes and suggests a command for each problem. */
-
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { DoctorResult } from '#src/api/types/doctor.ts';
 import type { GuestsResult } from '#src/api/types/guest-commands.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { decisive } from '#src/conditions/derived/decisive.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { decisive } from '#src/views/derived/decisive.ts';
 import { alertNotes } from '#src/views/doctor/alerts.ts';
 import { withCablesFirst } from '#src/views/doctor/cables.ts';
 import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.ts';

@@ -1,8 +1,8 @@
 /** The host checks that `picket doctor` can run without a daemon. */
+import type { HostFacts } from '#src/api/types/host-facts.ts';
+import type { Commands, Files, Millis } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
-import type { Commands, Files, Millis } from '#src/host/ports.ts';
-import type { HostFacts } from '#src/preflight/host-facts.ts';
 import { inspectHost } from '#src/preflight/inspect-host.ts';
 
 const STATE = '/var/lib/picket';

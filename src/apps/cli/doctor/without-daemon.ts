@@ -1,9 +1,8 @@
 /** `picket doctor` without a responding daemon: finds the cause on this host and suggests a fix. */
-
 import type { ControlError } from '#src/api/client-error.ts';
+import type { HostFacts } from '#src/api/types/host-facts.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { createFiles } from '#src/host/files.ts';
-import type { Millis } from '#src/host/ports.ts';
-import type { HostFacts } from '#src/preflight/host-facts.ts';
 import { failedCheck, unusableKey } from '#src/preflight/host-problems.ts';
 import { asStep, type Finding, problemFinding, sorted } from '#src/views/doctor/finding.ts';
 import { hostFindings } from '#src/views/doctor/nodes.ts';

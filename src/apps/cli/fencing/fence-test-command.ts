@@ -1,9 +1,8 @@
 /** `picket fence --test`: tests a node's fence devices from every node, without fencing it. */
-
 import type { ControlClient } from '#src/api/client.ts';
 import type { FencePath, FenceTestResult } from '#src/api/types/commands.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { took } from '#src/config/elapsed-time.ts';
+import { took } from '#src/base/elapsed-time.ts';
 import { type Cell, columns, type Palette } from '#src/views/columns.ts';
 import { requireNode } from '../shared/given-node.ts';
 import { palette, print, printError, width } from '../shared/terminal.ts';

@@ -1,11 +1,10 @@
 /** `picket fences`: lists the recent fences of one node or all nodes, newest first. */
-
 import type { ControlClient } from '#src/api/client.ts';
 import type { FenceStatus } from '#src/api/types/fencing-status.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { duration, took } from '#src/base/elapsed-time.ts';
 import { times } from '#src/conditions/format.ts';
 import { stamp } from '#src/conditions/times.ts';
-import { duration, took } from '#src/config/elapsed-time.ts';
 import { type Cell, columns } from '#src/views/columns.ts';
 import { detailedStatus } from '../shared/detailed-status.ts';
 import { requireNode } from '../shared/given-node.ts';

@@ -1,6 +1,6 @@
 /** `picket guest accept-devices`: allows a guest to use disks or devices that differ from those of its last run. */
 import type { ControlClient } from '#src/api/client.ts';
-import { oneLine } from '#src/config/safe-text.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { reportResult } from '../rolling/steps.ts';
 import { terminalAsker } from '../setup/ask.ts';
 import { type ChangeOptions, confirmChange } from '../setup/change.ts';

@@ -1,9 +1,8 @@
 /** `picket guest add` for several guests. */
-
 import type { ControlClient } from '#src/api/client.ts';
 import type { GuestAddResult, SeveralGuestsResult } from '#src/api/types/guest-commands.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { parseFlag } from '#src/config/reading/attribute-values.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { isConfirmed } from '../fencing/commands.ts';
 import { unchanged } from '../shared/if-needed.ts';
 import { CliError, canceled } from '../shared/run.ts';

@@ -1,9 +1,8 @@
 /** `picket guest add` for one guest. */
-
 import type { ControlClient } from '#src/api/client.ts';
 import type { GuestAddCommand, GuestAddResult } from '#src/api/types/guest-commands.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { differingSettings } from '#src/config/services/guest-settings.ts';
 import { isConfirmed } from '../fencing/commands.ts';
 import { previewLines } from '../rolling/preview-text.ts';

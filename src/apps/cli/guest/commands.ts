@@ -2,9 +2,9 @@
 import type { Command } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
+import type { GuestReport } from '#src/api/types/guest-checks.ts';
 import type { GuestsResult } from '#src/api/types/guest-commands.ts';
-import { oneLine } from '#src/config/safe-text.ts';
-import type { GuestReport } from '#src/preflight/guests/guest-types.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { type Cell, columns, type Palette } from '#src/views/columns.ts';
 import { CliError } from '../shared/run.ts';
 import { type End, IF_NEEDED, subcommand } from '../shared/subcommand.ts';

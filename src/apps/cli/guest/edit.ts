@@ -2,8 +2,8 @@
 import type { ControlClient } from '#src/api/client.ts';
 import type { GuestDefinition, GuestEditResult } from '#src/api/types/guest-commands.ts';
 import type { StepResult } from '#src/api/types/rolling.ts';
-import { oneLine } from '#src/config/safe-text.ts';
-import { decodeText } from '#src/config/xml/decode.ts';
+import { oneLine } from '#src/base/safe-text.ts';
+import { decodeText } from '#src/base/xml/decode.ts';
 import type { Draft } from '#src/host/drafts.ts';
 import { createFiles } from '#src/host/files.ts';
 import { compareTexts, mergeTexts } from '#src/host/text-tools.ts';

@@ -1,11 +1,11 @@
 /** Formats the results of the checks for a guest. */
-import { oneLine } from '#src/config/safe-text.ts';
 import {
   type GuestFinding,
   type GuestNode,
   type GuestReport,
   whyUnchecked,
-} from '#src/preflight/guests/guest-types.ts';
+} from '#src/api/types/guest-checks.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import type { Palette } from '#src/views/columns.ts';
 
 export function findingLines(guest: GuestReport, colors: Palette): readonly string[] {

@@ -4,11 +4,11 @@
  */
 import { createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
+import type { Files } from '#src/base/ports.ts';
 import { isInstanceOn } from '#src/config/services/instances.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import { createKernel } from '#src/host/kernel.ts';
-import type { Files } from '#src/host/ports.ts';
 import { outputOf } from '#src/host/text-tools.ts';
 import { createJournal } from '#src/resources/node/operation-journal.ts';
 import { columns } from '#src/views/columns.ts';

@@ -1,15 +1,15 @@
 /** `picket config import`: converts a Pacemaker or Heartbeat cluster, and writes cluster.xml only if it is valid. */
 import { basename, dirname, join, resolve } from 'node:path';
+import { formatRemark, hinted, type Remark } from '#src/admin/import/findings.ts';
+import type { ImportResult } from '#src/admin/import/import.ts';
+import { byImpact, noteLines } from '#src/admin/import/note-text.ts';
 import { agents } from '#src/agents/registry.ts';
-import { formatRemark, hinted, type Remark } from '#src/config/import/findings.ts';
-import type { ImportResult } from '#src/config/import/import.ts';
-import { byImpact, noteLines } from '#src/config/import/note-text.ts';
-import { REPLACES_PACEMAKER } from '#src/config/import/pacemaker/marker.ts';
+import type { Files } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { generateKey } from '#src/config/key-file.ts';
 import { loadShown } from '#src/config/load-shown.ts';
-import { oneLine } from '#src/config/safe-text.ts';
+import { REPLACES_PACEMAKER } from '#src/config/pacemaker-marker.ts';
 import { createFiles } from '#src/host/files.ts';
-import type { Files } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { CliError } from '../shared/run.ts';
 import { print, printError, printFile } from '../shared/terminal.ts';

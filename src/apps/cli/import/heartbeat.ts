@@ -1,9 +1,9 @@
 /** Reads and converts the files of Heartbeat. */
-import { explainAuthkeys } from '#src/config/import/authkeys.ts';
-import type { GivenOutlet } from '#src/config/import/fencing.ts';
-import { readDirectives, type SourceText } from '#src/config/import/ha-cf-lines.ts';
-import { type ImportResult, importHeartbeat, namedStonithFile } from '#src/config/import/import.ts';
-import type { Files } from '#src/host/ports.ts';
+import { explainAuthkeys } from '#src/admin/import/authkeys.ts';
+import type { GivenOutlet } from '#src/admin/import/fencing.ts';
+import { readDirectives, type SourceText } from '#src/admin/import/ha-cf-lines.ts';
+import { type ImportResult, importHeartbeat, namedStonithFile } from '#src/admin/import/import.ts';
+import type { Files } from '#src/base/ports.ts';
 import { CliError } from '../shared/run.ts';
 import type { ImportCommandOptions } from './options.ts';
 import { CONFIG_DIRECTORY, readAddress, readText } from './source.ts';

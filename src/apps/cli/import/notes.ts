@@ -1,5 +1,5 @@
 /** Prints the notes of an import to standard error, because standard output may be cluster.xml or JSON. */
-import { oneLine } from '#src/config/safe-text.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { printError } from '../shared/terminal.ts';
 
 export function printNotes(heading: string | undefined, lines: readonly string[]): void {

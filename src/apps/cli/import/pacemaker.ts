@@ -1,12 +1,11 @@
 /** Reads and converts a Pacemaker cluster, from files or from the running cluster. */
-
-import { formatRemark } from '#src/config/import/findings.ts';
-import type { SourceText } from '#src/config/import/ha-cf-lines.ts';
-import type { ImportResult } from '#src/config/import/import.ts';
-import { noteLines } from '#src/config/import/note-text.ts';
-import { importPacemaker, type PacemakerOptions } from '#src/config/import/pacemaker/import.ts';
-import { oneLine } from '#src/config/safe-text.ts';
-import type { Files } from '#src/host/ports.ts';
+import { formatRemark } from '#src/admin/import/findings.ts';
+import type { SourceText } from '#src/admin/import/ha-cf-lines.ts';
+import type { ImportResult } from '#src/admin/import/import.ts';
+import { noteLines } from '#src/admin/import/note-text.ts';
+import { importPacemaker, type PacemakerOptions } from '#src/admin/import/pacemaker/import.ts';
+import type { Files } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { outputOf } from '#src/host/text-tools.ts';
 import { CliError } from '../shared/run.ts';
 import { printError } from '../shared/terminal.ts';

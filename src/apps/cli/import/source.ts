@@ -1,9 +1,9 @@
 /** Reads the files and option values that both importers accept. */
-import type { GivenAddress } from '#src/config/import/addresses.ts';
-import type { SourceText } from '#src/config/import/ha-cf-lines.ts';
-import { decodeText } from '#src/config/xml/decode.ts';
+import type { GivenAddress } from '#src/admin/import/addresses.ts';
+import type { SourceText } from '#src/admin/import/ha-cf-lines.ts';
+import type { Files } from '#src/base/ports.ts';
+import { decodeText } from '#src/base/xml/decode.ts';
 import { ODD_BLANKS } from '#src/config/xml/syntax-errors/odd-characters.ts';
-import type { Files } from '#src/host/ports.ts';
 import { CliError } from '../shared/run.ts';
 
 export const CONFIG_DIRECTORY = '/etc/picket';

@@ -1,16 +1,15 @@
 /** `picket reboot --all`, `picket reboot --dry-run` and `picket drill`. The cluster does the work; these only follow it. */
-
 import type { ControlClient } from '#src/api/client.ts';
 import { isForcedOff } from '#src/api/forced-off.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { PlanResult, RollingRebootCommand } from '#src/api/types/reboots.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { drillText } from '#src/conditions/drill.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import { rebootPlanText } from '#src/views/plans.ts';
 import { type AskOptions, askForName, askToContinue } from '../fencing/commands.ts';
 import { report } from '../services/command.ts';

@@ -1,16 +1,15 @@
 /** `picket reboot NODE`: drains and reboots a node, waits for it to rejoin, and reports where its services run. */
-
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import { isForcedOff } from '#src/api/forced-off.ts';
 import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import { parseDuration } from '#src/base/duration.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
-import { parseDuration } from '#src/config/duration.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { STEP_TIMEOUT_MS } from '#src/config/services/migration-limits.ts';
 import { createClock } from '#src/host/clock.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import { type OutputOptions, report } from '../services/command.ts';
 import { withProgress } from '../shared/progress.ts';
 import { CliError } from '../shared/run.ts';

@@ -2,9 +2,9 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { formatDuration, parseDuration } from '#src/config/duration.ts';
+import { formatDuration, parseDuration } from '#src/base/duration.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import { CliError } from '../shared/run.ts';
 import { print } from '../shared/terminal.ts';
 

@@ -1,14 +1,13 @@
 /** `picket notify add` and `picket notify remove`. */
-
+import type { Problem } from '#src/admin/setup/answers.ts';
+import { CLUSTER_FILE } from '#src/admin/setup/cluster-files.ts';
+import { addAlert, removeAlert, updateAlert } from '#src/admin/setup/edit-alerts.ts';
 import type { ControlClient } from '#src/api/client.ts';
-import type { Problem } from '#src/apps/setup/answers.ts';
-import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
-import { addAlert, removeAlert, updateAlert } from '#src/apps/setup/edit-alerts.ts';
+import { sameJson } from '#src/base/json.ts';
+import { MASK } from '#src/base/secrets/secret-parts.ts';
+import type { EditedText } from '#src/base/xml/edit.ts';
 import { targetsOf, unusedName } from '#src/config/alerts.ts';
-import { MASK } from '#src/config/secrets/secret-parts.ts';
-import type { EditedText } from '#src/config/xml/edit.ts';
 import { createFiles } from '#src/host/files.ts';
-import { sameJson } from '#src/host/json.ts';
 import {
   applyConfigText,
   type ChangeOptions,

@@ -1,5 +1,5 @@
 /** Collects the attributes of a new `<alert>` from the arguments, files and prompts. The parser validates them. */
-import type { Problem } from '#src/apps/setup/answers.ts';
+import type { Problem } from '#src/admin/setup/answers.ts';
 import { readAddresses, unusedName } from '#src/config/alerts.ts';
 import { askFor, valid } from '../setup/ask.ts';
 import type { SetupPorts } from '../setup/ports.ts';

@@ -1,8 +1,8 @@
 /** `picket notify test`: has every daemon send a test to the targets, and shows the results. */
 import type { ControlClient } from '#src/api/client.ts';
 import type { NotifyTestResult } from '#src/api/types/notify.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { targetsOf } from '#src/config/alerts.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { type Cell, columns } from '#src/views/columns.ts';
 import { good } from '../setup/change.ts';
 import { CliError } from '../shared/run.ts';

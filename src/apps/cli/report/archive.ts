@@ -3,8 +3,8 @@
  * failure only requires removing that directory.
  */
 import { basename, dirname, resolve } from 'node:path';
-import { type HostPart, PART_LIMIT, readPart } from '#src/apps/report/host-part.ts';
-import { type CommandOutcome, HostError, type Millis } from '#src/host/ports.ts';
+import { type HostPart, PART_LIMIT, readPart } from '#src/admin/report/host-part.ts';
+import { type CommandOutcome, HostError, type Millis } from '#src/base/ports.ts';
 import { CliError } from '../shared/run.ts';
 import type { ReportPorts } from './ports.ts';
 

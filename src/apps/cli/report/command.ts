@@ -1,5 +1,10 @@
 /** `picket report`: collects diagnostic data for a period of time from all nodes into one archive. */
-
+import { bmcFile } from '#src/admin/report/bmc.ts';
+import { gather } from '#src/admin/report/gather.ts';
+import { type HostPart, type Span, safeName } from '#src/admin/report/host-part.ts';
+import { type Missing, readme } from '#src/admin/report/readme.ts';
+import { summary } from '#src/admin/report/summary.ts';
+import { timeline } from '#src/admin/report/timeline.ts';
 import { agents } from '#src/agents/registry.ts';
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
@@ -9,14 +14,8 @@ import { readHostname } from '#src/apps/cli/shared/hostname.ts';
 import { CliError, explain } from '#src/apps/cli/shared/run.ts';
 import { socketPath } from '#src/apps/cli/shared/socket-path.ts';
 import { print, printError } from '#src/apps/cli/shared/terminal.ts';
-import { bmcFile } from '#src/apps/report/bmc.ts';
-import { gather } from '#src/apps/report/gather.ts';
-import { type HostPart, type Span, safeName } from '#src/apps/report/host-part.ts';
-import { type Missing, readme } from '#src/apps/report/readme.ts';
-import { summary } from '#src/apps/report/summary.ts';
-import { timeline } from '#src/apps/report/timeline.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { stamp } from '#src/conditions/times.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { versionLine } from '../version.ts';
 import { type ArchiveBuilder, openArchiveBuilder } from './archive.ts';

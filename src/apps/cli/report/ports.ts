@@ -1,10 +1,10 @@
 /** The host access that `picket report` needs. It runs its commands directly, without the daemon. */
+import { type Host, type Log, NO_LOG } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
 import { createFiles } from '#src/host/files.ts';
 import { createHttps } from '#src/host/https.ts';
-import { type Host, type Log, NO_LOG } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 
 export interface ReportPorts

@@ -1,7 +1,6 @@
 /** Reproduces clustat's text output exactly, including widths, brackets and padding. */
-
+import { oneLine } from '#src/base/safe-text.ts';
 import { ctime } from '#src/conditions/times.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import {
   type ClustatMember,
   type ClustatService,

@@ -1,7 +1,6 @@
 /** `clustat -x`. Agents and monitoring tools parse this output, so its structure and order must not change. */
-
+import { oneLine } from '#src/base/safe-text.ts';
 import { ctime } from '#src/conditions/times.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { type ClustatMember, type ClustatService, type ClustatView, flagsOf } from './clustat-view.ts';
 
 /** The version of clustat's output, not Picket's. */

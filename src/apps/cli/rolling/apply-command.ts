@@ -2,8 +2,8 @@
 import type { ControlClient } from '#src/api/client.ts';
 import type { ConfigDocument } from '#src/api/types/commands.ts';
 import type { ConfigApplyResult, StepResult } from '#src/api/types/rolling.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { listed } from '#src/conditions/format.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { createFiles } from '#src/host/files.ts';
 import { compareTexts } from '#src/host/text-tools.ts';
 import { diffLines } from '../config/diff-text.ts';

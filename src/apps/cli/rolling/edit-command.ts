@@ -1,6 +1,6 @@
 /** `picket config edit`: opens the active version in an editor and applies the result. */
 import type { ControlClient } from '#src/api/client.ts';
-import { withVersion } from '#src/config/xml/edit.ts';
+import { withVersion } from '#src/base/xml/edit.ts';
 import type { Draft } from '#src/host/drafts.ts';
 import { createFiles } from '#src/host/files.ts';
 import { mergeTexts } from '#src/host/text-tools.ts';

@@ -2,10 +2,10 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { StepResult } from '#src/api/types/rolling.ts';
-import { formatDuration } from '#src/config/duration.ts';
-import { oneLine } from '#src/config/safe-text.ts';
+import { formatDuration } from '#src/base/duration.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import { rejoinTimeout } from '../nodes/restart-daemon-command.ts';
 import type { ChangeOptions } from '../setup/change.ts';
 import { print, printError } from '../shared/terminal.ts';

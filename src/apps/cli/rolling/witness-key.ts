@@ -1,12 +1,12 @@
 /** Installs the witness's new key. Its datagrams lack forward secrecy, so the key is sent over SSH. */
+import { KEY_FILE } from '#src/admin/setup/cluster-files.ts';
+import { PATH_LINE } from '#src/admin/setup/inventory.ts';
+import { placeFiles } from '#src/admin/setup/place-files.ts';
+import { readWitnessFacts, witnessKeyFile } from '#src/admin/setup/witness-host.ts';
 import type { StepResult } from '#src/api/types/rolling.ts';
-import { KEY_FILE } from '#src/apps/setup/cluster-files.ts';
-import { PATH_LINE } from '#src/apps/setup/inventory.ts';
-import { placeFiles } from '#src/apps/setup/place-files.ts';
-import { readWitnessFacts, witnessKeyFile } from '#src/apps/setup/witness-host.ts';
+import { HostError, type Millis, type Shell } from '#src/base/ports.ts';
 import { loadKey } from '#src/config/key-file.ts';
 import { createFiles } from '#src/host/files.ts';
-import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 import { fitsKeys } from '#src/wire/witness-key-file.ts';
 
 const RESTART = 'systemctl restart picket-witness';

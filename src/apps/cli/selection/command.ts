@@ -1,8 +1,7 @@
 /** `picket enable|disable|move`, which accept several services. */
-
 import type { ControlClient } from '#src/api/client.ts';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
-import { oneLine } from '#src/config/safe-text.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import {
   isGood,

@@ -1,11 +1,10 @@
 /** Runs one command for each of several services, for the command line and the web page. */
-
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import type { Clock, Millis } from '#src/base/ports.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
 import { predecessorsOf, stoppedWith } from './dependencies.ts';
 
 export interface Selection {

@@ -1,5 +1,5 @@
 /** Prompts once for the addresses and the login of all BMCs. Whatever remains open is asked for each BMC afterward. */
-import { isProblem, type Problem, readIp } from '#src/apps/setup/answers.ts';
+import { isProblem, type Problem, readIp } from '#src/admin/setup/answers.ts';
 import { listed } from '#src/conditions/format.ts';
 import { type Asker, askFor } from './ask.ts';
 import { type Detection, detectBmc } from './detect-bmc.ts';

@@ -1,6 +1,6 @@
 /** Prompts on the terminal. Input typed between two prompts is preserved, and Ctrl-C exits immediately. */
 import { createInterface } from 'node:readline';
-import { isProblem, type Problem } from '#src/apps/setup/answers.ts';
+import { isProblem, type Problem } from '#src/admin/setup/answers.ts';
 import { CliError, canceled } from '../shared/run.ts';
 import { printError } from '../shared/terminal.ts';
 

@@ -6,12 +6,12 @@ import {
   type Obstacle,
   persistDriver,
   type TimerDriver,
-} from '#src/apps/setup/bmc-watchdog.ts';
+} from '#src/admin/setup/bmc-watchdog.ts';
+import type { Shell } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { findNode } from '#src/config/node-names.ts';
-import { oneLine } from '#src/config/safe-text.ts';
-import type { Shell } from '#src/host/ports.ts';
 import type { SetupHost } from './hosts.ts';
 
 export interface HostChange {

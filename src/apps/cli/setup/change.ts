@@ -2,17 +2,17 @@
  * Changes an existing cluster.xml: shows the diff, asks for confirmation, and pushes the new version. If picketd is
  * down, the file is copied to the hosts instead.
  */
+import { CLUSTER_FILE } from '#src/admin/setup/cluster-files.ts';
+import { type Placed, placeFiles } from '#src/admin/setup/place-files.ts';
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
-import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
-import { type Placed, placeFiles } from '#src/apps/setup/place-files.ts';
+import { oneLine } from '#src/base/safe-text.ts';
+import type { EditedText } from '#src/base/xml/edit.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { isSameHost } from '#src/config/node-names.ts';
 import { formatProblems } from '#src/config/reading/report.ts';
-import { oneLine } from '#src/config/safe-text.ts';
-import type { EditedText } from '#src/config/xml/edit.ts';
 import { createFiles } from '#src/host/files.ts';
 import { changeConfig } from '../config/commands.ts';
 import { readConfig } from '../shared/given-file.ts';

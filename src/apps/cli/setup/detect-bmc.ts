@@ -1,8 +1,8 @@
 /** Detects the protocols of a BMC without credentials, and derives the fence methods that are worth a login. */
-import type { AgentSettings, Attributes } from '#src/apps/setup/node-fencing.ts';
-import { type Detected, type Probe, remoteProbe } from '#src/apps/setup/probe.ts';
-import { IPMI, PROTOCOLS, protocolOf, REDFISH } from '#src/apps/setup/protocols.ts';
-import { oneLine } from '#src/config/safe-text.ts';
+import type { AgentSettings, Attributes } from '#src/admin/setup/node-fencing.ts';
+import { type Detected, type Probe, remoteProbe } from '#src/admin/setup/probe.ts';
+import { IPMI, PROTOCOLS, protocolOf, REDFISH } from '#src/admin/setup/protocols.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { CliError } from '../shared/run.ts';
 import type { GivenBmc } from './given-bmcs.ts';
 import type { SetupHost } from './hosts.ts';

@@ -1,7 +1,6 @@
 /** What the setup of fence devices needs from the outside world. */
-
-import type { ReadMetadata } from '#src/apps/setup/device-options.ts';
-import type { Probe } from '#src/apps/setup/probe.ts';
+import type { ReadMetadata } from '#src/admin/setup/device-options.ts';
+import type { Probe } from '#src/admin/setup/probe.ts';
 import type { Asker } from './ask.ts';
 
 export interface FencingDeps {

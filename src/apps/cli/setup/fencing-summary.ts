@@ -1,7 +1,7 @@
 /** Describes the fencing of a new configuration, as text and for `--json`. */
+import { isSecretName } from '#src/base/secrets/secret-parts.ts';
 import { assessPowerLoss, describePowerLoss } from '#src/config/fencing/power-loss.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { isSecretName } from '#src/config/secrets/secret-parts.ts';
 import { maskSecrets } from '#src/config/secrets/secrets.ts';
 
 /** Reports whether the services of the given nodes fail over after a pulled power cord. */

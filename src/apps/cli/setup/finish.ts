@@ -1,16 +1,15 @@
 /** Executes a plan on all hosts: copies and checks the files, tests the fence devices, starts Picket, and waits for it. */
-
+import { CLUSTER_FILE, KEY_FILE } from '#src/admin/setup/cluster-files.ts';
+import { PATH_LINE } from '#src/admin/setup/inventory.ts';
+import { type Placed, placeFiles } from '#src/admin/setup/place-files.ts';
 import type { FencePath } from '#src/api/types/commands.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { CLUSTER_FILE, KEY_FILE } from '#src/apps/setup/cluster-files.ts';
-import { PATH_LINE } from '#src/apps/setup/inventory.ts';
-import { type Placed, placeFiles } from '#src/apps/setup/place-files.ts';
+import { HostError, type Millis, pause } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
-import { HostError, type Millis, pause } from '#src/host/ports.ts';
 import { problemSections } from '#src/views/status/problems.ts';
 import { palette, width } from '../shared/terminal.ts';
 import type { SetupHost } from './hosts.ts';

@@ -1,7 +1,7 @@
 /** Determines the BMC of each node, and tests it as soon as its settings are known. */
-import { type Problem, readIp } from '#src/apps/setup/answers.ts';
-import { type BmcAnswers, passwordFile } from '#src/apps/setup/node-fencing.ts';
-import { protocolOf } from '#src/apps/setup/protocols.ts';
+import { type Problem, readIp } from '#src/admin/setup/answers.ts';
+import { type BmcAnswers, passwordFile } from '#src/admin/setup/node-fencing.ts';
+import { protocolOf } from '#src/admin/setup/protocols.ts';
 import { CliError } from '../shared/run.ts';
 import { type Asker, agrees, askFor } from './ask.ts';
 import { askForAllBmcs, type KnownBmc } from './ask-all-bmcs.ts';

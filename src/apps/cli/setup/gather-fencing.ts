@@ -1,11 +1,10 @@
 /** Determines all fence methods of each node: its BMC, and a PDU or watchdog for the case that the BMC loses power. */
-
-import type { Problem } from '#src/apps/setup/answers.ts';
-import type { NodeAnswers } from '#src/apps/setup/cluster-text.ts';
-import { hasSelfMethod } from '#src/apps/setup/edit-quorum.ts';
-import type { NodeFencing } from '#src/apps/setup/node-fencing.ts';
-import { deriveQuorum } from '#src/apps/setup/quorum-settings.ts';
-import { checkSelfWatchdog } from '#src/apps/setup/self-watchdog.ts';
+import type { Problem } from '#src/admin/setup/answers.ts';
+import type { NodeAnswers } from '#src/admin/setup/cluster-text.ts';
+import { hasSelfMethod } from '#src/admin/setup/edit-quorum.ts';
+import type { NodeFencing } from '#src/admin/setup/node-fencing.ts';
+import { deriveQuorum } from '#src/admin/setup/quorum-settings.ts';
+import { checkSelfWatchdog } from '#src/admin/setup/self-watchdog.ts';
 import { DEFAULT_DEVICE } from '#src/config/fencing/watchdog.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { CliError } from '../shared/run.ts';

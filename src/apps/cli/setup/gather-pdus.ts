@@ -5,10 +5,10 @@ import {
   type Problem,
   readAgent,
   readOutlets,
-} from '#src/apps/setup/answers.ts';
-import { readDeviceOption } from '#src/apps/setup/device-options.ts';
-import type { Outlet, PduAnswers } from '#src/apps/setup/node-fencing.ts';
-import { canonicalIp } from '#src/config/addresses/address.ts';
+} from '#src/admin/setup/answers.ts';
+import { readDeviceOption } from '#src/admin/setup/device-options.ts';
+import type { Outlet, PduAnswers } from '#src/admin/setup/node-fencing.ts';
+import { canonicalIp } from '#src/base/address.ts';
 import type { ClusterConfig, FenceDevice } from '#src/config/model.ts';
 import { CliError } from '../shared/run.ts';
 import { type Asker, agrees, askFor, valid } from './ask.ts';

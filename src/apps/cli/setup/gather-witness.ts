@@ -1,18 +1,18 @@
 /** Finds the host of the witness for `picket init` and `picket witness add`, and checks that it may be one. */
-import { type GivenHost, readHost } from '#src/apps/setup/answers.ts';
-import { CLUSTER_FILE, KEY_FILE } from '#src/apps/setup/cluster-files.ts';
-import { readFacts } from '#src/apps/setup/facts.ts';
-import { fetchFiles } from '#src/apps/setup/place-files.ts';
+import { type GivenHost, readHost } from '#src/admin/setup/answers.ts';
+import { CLUSTER_FILE, KEY_FILE } from '#src/admin/setup/cluster-files.ts';
+import { readFacts } from '#src/admin/setup/facts.ts';
+import { fetchFiles } from '#src/admin/setup/place-files.ts';
 import {
   FORGET_CLUSTER,
   guestWith,
   keysIn,
   readWitnessFacts,
   type WitnessFacts,
-} from '#src/apps/setup/witness-host.ts';
+} from '#src/admin/setup/witness-host.ts';
+import { HostError } from '#src/base/ports.ts';
 import type { Key } from '#src/config/key-file.ts';
 import { isSameHost } from '#src/config/node-names.ts';
-import { HostError } from '#src/host/ports.ts';
 import { fitsKeys } from '#src/wire/witness-key-file.ts';
 import { CliError } from '../shared/run.ts';
 import { askFor, valid } from './ask.ts';

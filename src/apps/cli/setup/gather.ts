@@ -6,15 +6,15 @@ import {
   readHost,
   readIp,
   readName,
-} from '#src/apps/setup/answers.ts';
-import type { ClusterAnswers, NodeAnswers } from '#src/apps/setup/cluster-text.ts';
+} from '#src/admin/setup/answers.ts';
+import type { ClusterAnswers, NodeAnswers } from '#src/admin/setup/cluster-text.ts';
 import {
   commonRouter,
   heartbeatNetworks,
   replicationNetwork,
   type SharedNetwork,
-} from '#src/apps/setup/networks.ts';
-import { deriveQuorum } from '#src/apps/setup/quorum-settings.ts';
+} from '#src/admin/setup/networks.ts';
+import { deriveQuorum } from '#src/admin/setup/quorum-settings.ts';
 import { listed } from '#src/conditions/format.ts';
 import { CliError } from '../shared/run.ts';
 import { type Asker, askFor, valid } from './ask.ts';

@@ -1,8 +1,8 @@
 /** Turns `--bmc-option` and `--pdu-option` into the attributes of each device. */
-import { checkDeviceOption, type DeviceOption, isSupported } from '#src/apps/setup/device-options.ts';
-import type { Attributes } from '#src/apps/setup/node-fencing.ts';
-import { protocolOf } from '#src/apps/setup/protocols.ts';
-import { isSecretName } from '#src/config/secrets/secret-parts.ts';
+import { checkDeviceOption, type DeviceOption, isSupported } from '#src/admin/setup/device-options.ts';
+import type { Attributes } from '#src/admin/setup/node-fencing.ts';
+import { protocolOf } from '#src/admin/setup/protocols.ts';
+import { isSecretName } from '#src/base/secrets/secret-parts.ts';
 import { CliError } from '../shared/run.ts';
 import { valid } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';

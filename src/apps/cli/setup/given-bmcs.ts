@@ -1,8 +1,8 @@
 /** Reads each node's BMC settings from the options and from its host. */
-import { perNode, readAgent, readIp } from '#src/apps/setup/answers.ts';
-import { readDeviceOption } from '#src/apps/setup/device-options.ts';
-import type { Attributes } from '#src/apps/setup/node-fencing.ts';
-import { PROTOCOLS } from '#src/apps/setup/protocols.ts';
+import { perNode, readAgent, readIp } from '#src/admin/setup/answers.ts';
+import { readDeviceOption } from '#src/admin/setup/device-options.ts';
+import type { Attributes } from '#src/admin/setup/node-fencing.ts';
+import { PROTOCOLS } from '#src/admin/setup/protocols.ts';
 import { CliError } from '../shared/run.ts';
 import { valid } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';

@@ -1,9 +1,8 @@
 /** The future cluster nodes and their witness, each with a root shell that is local or connected over SSH. */
-
-import { type HostInventory, PATH_LINE, readInventory } from '#src/apps/setup/inventory.ts';
-import type { WitnessFacts } from '#src/apps/setup/witness-host.ts';
+import { type HostInventory, PATH_LINE, readInventory } from '#src/admin/setup/inventory.ts';
+import type { WitnessFacts } from '#src/admin/setup/witness-host.ts';
+import { HostError, type Millis, type Shell } from '#src/base/ports.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
-import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 import { type CopyHolders, copyHolders } from '#src/preflight/drbd/stranded-copies.ts';
 
 export interface SetupHost {

@@ -1,22 +1,21 @@
 /** `picket init`: sets up a cluster. It never changes existing files, and a second run adds whatever is missing. */
-
 import { stripVTControlCharacters } from 'node:util';
+import { CLUSTER_FILE } from '#src/admin/setup/cluster-files.ts';
+import type { ClusterAnswers } from '#src/admin/setup/cluster-text.ts';
+import { hasSelfMethod } from '#src/admin/setup/edit-quorum.ts';
+import { readInventory } from '#src/admin/setup/inventory.ts';
+import { hasFencing } from '#src/admin/setup/node-fencing.ts';
+import { storeDestination } from '#src/admin/setup/ssh-destinations.ts';
 import { createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { pathRows } from '#src/apps/cli/fencing/fence-test-command.ts';
 import { CliError, explain } from '#src/apps/cli/shared/run.ts';
 import { palette, print, printError, printFile, width } from '#src/apps/cli/shared/terminal.ts';
-import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
-import type { ClusterAnswers } from '#src/apps/setup/cluster-text.ts';
-import { hasSelfMethod } from '#src/apps/setup/edit-quorum.ts';
-import { readInventory } from '#src/apps/setup/inventory.ts';
-import { hasFencing } from '#src/apps/setup/node-fencing.ts';
-import { storeDestination } from '#src/apps/setup/ssh-destinations.ts';
+import type { Millis, Shell } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { listed } from '#src/conditions/format.ts';
 import { findNode } from '#src/config/node-names.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { commandFile } from '#src/host/installation.ts';
-import type { Millis, Shell } from '#src/host/ports.ts';
 import { isStandIn } from '#src/libvirt/stand-in-name.ts';
 import { columns } from '#src/views/columns.ts';
 import { drbdResourcesOf } from '#src/views/web/storage.ts';

@@ -1,9 +1,9 @@
 /** Finds an SSH login to a node or the witness. All commands share it, so that the login of `picket init` works for each. */
+import { readDestination } from '#src/admin/setup/ssh-destinations.ts';
 import type { NodeStatus } from '#src/api/types/status.ts';
-import { readDestination } from '#src/apps/setup/ssh-destinations.ts';
+import { type Files, HostError, type Program, type Shell } from '#src/base/ports.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { createFiles } from '#src/host/files.ts';
-import { type Files, HostError, type Program, type Shell } from '#src/host/ports.ts';
 import { openShell } from '#src/host/shell.ts';
 
 /** The exit code of ssh for its own errors. */

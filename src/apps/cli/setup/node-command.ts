@@ -1,5 +1,13 @@
 /** `picket node add|remove`: prepares the hosts over SSH, and then performs the steps of `picket config apply`. */
-
+import { isProblem, readHost } from '#src/admin/setup/answers.ts';
+import type { TimerDriver } from '#src/admin/setup/bmc-watchdog.ts';
+import { CLUSTER_FILE, supportingFiles } from '#src/admin/setup/cluster-files.ts';
+import { addNode, removeNode } from '#src/admin/setup/edit-nodes.ts';
+import { PATH_LINE, readInventory } from '#src/admin/setup/inventory.ts';
+import { commonRouter, heartbeatNetworks } from '#src/admin/setup/networks.ts';
+import { passwordFiles } from '#src/admin/setup/node-fencing.ts';
+import { fetchFiles, type HostFile, placeFiles } from '#src/admin/setup/place-files.ts';
+import { storeDestination } from '#src/admin/setup/ssh-destinations.ts';
 import { type ControlClient, TOO_OLD } from '#src/api/client.ts';
 import type { ConfigApplyResult } from '#src/api/types/rolling.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
@@ -12,24 +20,15 @@ import { readHostname } from '#src/apps/cli/shared/hostname.ts';
 import { CliError } from '#src/apps/cli/shared/run.ts';
 import { print, printError } from '#src/apps/cli/shared/terminal.ts';
 import { user } from '#src/apps/cli/shared/user.ts';
-import { isProblem, readHost } from '#src/apps/setup/answers.ts';
-import type { TimerDriver } from '#src/apps/setup/bmc-watchdog.ts';
-import { CLUSTER_FILE, supportingFiles } from '#src/apps/setup/cluster-files.ts';
-import { addNode, removeNode } from '#src/apps/setup/edit-nodes.ts';
-import { PATH_LINE, readInventory } from '#src/apps/setup/inventory.ts';
-import { commonRouter, heartbeatNetworks } from '#src/apps/setup/networks.ts';
-import { passwordFiles } from '#src/apps/setup/node-fencing.ts';
-import { fetchFiles, type HostFile, placeFiles } from '#src/apps/setup/place-files.ts';
-import { storeDestination } from '#src/apps/setup/ssh-destinations.ts';
+import { parseJson } from '#src/base/json.ts';
+import { HostError, type Millis, type Shell } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
+import type { EditedText } from '#src/base/xml/edit.ts';
 import { listed } from '#src/conditions/format.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { findNode, isSameHost } from '#src/config/node-names.ts';
-import { oneLine } from '#src/config/safe-text.ts';
-import type { EditedText } from '#src/config/xml/edit.ts';
 import { createFiles } from '#src/host/files.ts';
-import { parseJson } from '#src/host/json.ts';
-import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 import { compareTexts } from '#src/host/text-tools.ts';
 import { POOL_RECORD } from '#src/libvirt/host-paths.ts';
 import {

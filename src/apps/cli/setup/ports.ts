@@ -1,15 +1,14 @@
 /** External access for the setup commands: shells on the hosts, local fence agents and the terminal. */
-
-import { metadataReader } from '#src/apps/setup/device-options.ts';
-import { localProbe, type Probe } from '#src/apps/setup/probe.ts';
-import { type TryPorts, testFromHere } from '#src/apps/setup/try-device.ts';
-import { readTextFile } from '#src/config/text-file.ts';
+import { metadataReader } from '#src/admin/setup/device-options.ts';
+import { localProbe, type Probe } from '#src/admin/setup/probe.ts';
+import { type TryPorts, testFromHere } from '#src/admin/setup/try-device.ts';
+import { NO_LOG, type Random } from '#src/base/ports.ts';
+import { readTextFile } from '#src/base/text-file.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
 import { createFiles, openSequential } from '#src/host/files.ts';
 import { createHttps } from '#src/host/https.ts';
-import { NO_LOG, type Random } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { CliError } from '../shared/run.ts';
 import { printError } from '../shared/terminal.ts';

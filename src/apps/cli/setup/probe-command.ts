@@ -1,6 +1,5 @@
 /** `picket probe-device`, which `picket init` runs on a peer because some BMCs are unreachable from their own host. */
-
-import { answerProbe } from '#src/apps/setup/probe.ts';
+import { answerProbe } from '#src/admin/setup/probe.ts';
 import { createFiles } from '#src/host/files.ts';
 import { CliError } from '../shared/run.ts';
 import { print } from '../shared/terminal.ts';

@@ -1,5 +1,7 @@
 /** `picket service add`: adds a common kind of service as described in docs/agents.md, after checking the hosts. */
-
+import { PATH_LINE } from '#src/admin/setup/inventory.ts';
+import { offersOf } from '#src/admin/setup/offers.ts';
+import { type ServiceParts, serviceLines } from '#src/admin/setup/service.ts';
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import type { ConfigPreview } from '#src/api/types/rolling.ts';
@@ -11,9 +13,9 @@ import { readHostname } from '#src/apps/cli/shared/hostname.ts';
 import { CliError } from '#src/apps/cli/shared/run.ts';
 import { print } from '#src/apps/cli/shared/terminal.ts';
 import { user } from '#src/apps/cli/shared/user.ts';
-import { PATH_LINE } from '#src/apps/setup/inventory.ts';
-import { offersOf } from '#src/apps/setup/offers.ts';
-import { type ServiceParts, serviceLines } from '#src/apps/setup/service.ts';
+import { HostError, type Millis, type Shell } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
+import { find, readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import { listed } from '#src/conditions/format.ts';
 import { legacy } from '#src/conditions/legacy.ts';
 import { commandLine } from '#src/conditions/step.ts';
@@ -22,11 +24,8 @@ import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { isSameHost } from '#src/config/node-names.ts';
 import { formatProblem } from '#src/config/reading/report.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { differingAttributes } from '#src/config/services/guest-settings.ts';
-import { find, readTree, type XmlNode } from '#src/config/xml/tree.ts';
 import { createFiles } from '#src/host/files.ts';
-import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 import { missingLimit } from '#src/preflight/drbd/copy-nodes.ts';
 import { requireSame, unchanged } from '../shared/if-needed.ts';
 import { askFor } from './ask.ts';

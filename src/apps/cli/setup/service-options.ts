@@ -1,13 +1,13 @@
 /** Collects the resources of a new service from the options, this host and interactive prompts. */
-import { type Problem, readIp, readName } from '#src/apps/setup/answers.ts';
-import type { Offers } from '#src/apps/setup/offers.ts';
+import { type Problem, readIp, readName } from '#src/admin/setup/answers.ts';
+import type { Offers } from '#src/admin/setup/offers.ts';
 import {
   type FileSystem,
   SERVICE_KINDS,
   type ServiceKind,
   type ServicePart,
   type ServiceParts,
-} from '#src/apps/setup/service.ts';
+} from '#src/admin/setup/service.ts';
 import { CliError } from '../shared/run.ts';
 import { type Asker, askFor, valid } from './ask.ts';
 import type { ChangeOptions } from './change.ts';

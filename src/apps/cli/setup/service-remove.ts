@@ -1,11 +1,10 @@
 /** `picket service remove`: removes a service from cluster.xml, after showing the effect on its resources. */
-
+import { removeService } from '#src/admin/setup/remove-service.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { diffLines } from '#src/apps/cli/config/diff-text.ts';
 import { CliError } from '#src/apps/cli/shared/run.ts';
 import { print } from '#src/apps/cli/shared/terminal.ts';
-import { removeService } from '#src/apps/setup/remove-service.ts';
-import { oneLine } from '#src/config/safe-text.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { noSuchService } from '#src/config/services/no-service.ts';
 import { unchanged } from '../shared/if-needed.ts';
 import { applyConfigText, type ChangeOptions, currentConfig, good, isAgreed } from './change.ts';

@@ -1,16 +1,16 @@
 /** Starts the witness on its host, and verifies that it responds to every node. */
+import { KEY_FILE } from '#src/admin/setup/cluster-files.ts';
+import { PATH_LINE } from '#src/admin/setup/inventory.ts';
+import { installWitness, keysIn, SETTINGS_FILE } from '#src/admin/setup/witness-host.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { KEY_FILE } from '#src/apps/setup/cluster-files.ts';
-import { PATH_LINE } from '#src/apps/setup/inventory.ts';
-import { installWitness, keysIn, SETTINGS_FILE } from '#src/apps/setup/witness-host.ts';
+import { parseJson } from '#src/base/json.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
 import { allowPort, firewallOf } from '#src/conditions/firewall.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { Key } from '#src/config/key-file.ts';
 import { WITNESS_PORT } from '#src/config/membership/witness.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
-import { parseJson } from '#src/host/json.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import type { HostOutcome } from './finish.ts';
 import type { ReadyWitness, SetupHost } from './hosts.ts';
 import type { Plan } from './plan.ts';

@@ -1,7 +1,7 @@
 /** Confirms a BMC's certificate, and tests which of its protocols accept the login. */
-import { type AgentSettings, type BmcAnswers, bmcAttributes } from '#src/apps/setup/node-fencing.ts';
-import type { Probe } from '#src/apps/setup/probe.ts';
-import { protocolOf, REDFISH } from '#src/apps/setup/protocols.ts';
+import { type AgentSettings, type BmcAnswers, bmcAttributes } from '#src/admin/setup/node-fencing.ts';
+import type { Probe } from '#src/admin/setup/probe.ts';
+import { protocolOf, REDFISH } from '#src/admin/setup/protocols.ts';
 import { type Asker, agrees } from './ask.ts';
 import type { Candidate } from './detect-bmc.ts';
 

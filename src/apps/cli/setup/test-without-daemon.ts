@@ -1,8 +1,8 @@
 /** `picket fence NODE --test` without a daemon, which tests the devices only from this host. */
+import { CLUSTER_FILE } from '#src/admin/setup/cluster-files.ts';
 import { agents } from '#src/agents/registry.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { FenceTestResult } from '#src/api/types/commands.ts';
-import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { findNode, nodeOfHost } from '#src/config/node-names.ts';
 import { createFiles } from '#src/host/files.ts';

@@ -1,16 +1,15 @@
 /** Ends a setup command with the drills that self-fencing requires. It never resets a host that runs anything known. */
-
+import { hasSelfMethod } from '#src/admin/setup/edit-quorum.ts';
+import { readFacts } from '#src/admin/setup/facts.ts';
+import { PATH_LINE } from '#src/admin/setup/inventory.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { hasSelfMethod } from '#src/apps/setup/edit-quorum.ts';
-import { readFacts } from '#src/apps/setup/facts.ts';
-import { PATH_LINE } from '#src/apps/setup/inventory.ts';
+import { parseJson } from '#src/base/json.ts';
+import { HostError, type Millis, type Shell } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { commandFile } from '#src/host/installation.ts';
-import { parseJson } from '#src/host/json.ts';
-import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 import { STAND_IN } from '#src/libvirt/stand-in-name.ts';
 import { agrees } from './ask.ts';
 import type { SetupHost } from './hosts.ts';

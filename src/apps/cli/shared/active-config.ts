@@ -1,10 +1,9 @@
 /** The active cluster.xml, for programs other than picketd. */
-
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
+import { MASK } from '#src/base/secrets/secret-parts.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { MASK } from '#src/config/secrets/secret-parts.ts';
 
 /** Passwords arrive masked, which is invalid in a file, so they are replaced by a placeholder. */
 export async function configText(client: ControlClient): Promise<string> {

@@ -1,8 +1,7 @@
 /** Reads the files specified on the command line. */
-
-import { LONGEST_CONFIG, TOO_LONG_HINT, tooLong } from '#src/config/size.ts';
-import { decodeText } from '#src/config/xml/decode.ts';
-import type { Files } from '#src/host/ports.ts';
+import type { Files } from '#src/base/ports.ts';
+import { LONGEST_CONFIG, TOO_LONG_HINT, tooLong } from '#src/base/size.ts';
+import { decodeText } from '#src/base/xml/decode.ts';
 import { CliError } from './run.ts';
 
 export interface GivenFile {

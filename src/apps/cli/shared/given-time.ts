@@ -1,6 +1,5 @@
 /** Parses points in time in the forms of systemd.time(7), as `journalctl --since` does. */
-
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { CliError } from './run.ts';
 
 const DAY: Millis = 86_400_000;

@@ -1,11 +1,10 @@
 /** Determines why picketd is not running on this host. */
-
 import { ControlError } from '#src/api/client-error.ts';
+import type { DiskFacts } from '#src/api/types/host-facts.ts';
 import { largeFiles } from '#src/conditions/remedies.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
-import type { DiskFacts } from '#src/preflight/host-facts.ts';
 
 const MEBIBYTE = 1024 * 1024;
 /** Files larger than this fraction of the disk are worth listing. */

@@ -1,9 +1,8 @@
 /** Prints events to standard error during an operation. A failure to do so never fails the operation. */
-
 import type { ControlClient } from '#src/api/client.ts';
 import { isForcedOff } from '#src/api/forced-off.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import { oneLine } from '#src/config/safe-text.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { printError } from './terminal.ts';
 
 /** The exit code that a shell reports after Ctrl-C. */

@@ -1,6 +1,6 @@
 /** Runs a command and converts exceptions to a message and an exit code. Stack traces are shown only on request. */
 import { ControlError } from '#src/api/client-error.ts';
-import { errorMessage, HostError } from '#src/host/ports.ts';
+import { errorMessage, HostError } from '#src/base/ports.ts';
 import { printError } from './terminal.ts';
 
 /** An error that the user can fix, shown unchanged. `exitCode` is 1 for a failure and 2 for a usage error. */

@@ -1,7 +1,6 @@
 /** Writes to standard output and standard error, with the terminal's width and colors. */
-
 import { styleText } from 'node:util';
-import { escapeControls } from '#src/config/safe-text.ts';
+import { escapeControls } from '#src/base/safe-text.ts';
 import type { Paint, Palette } from '#src/views/columns.ts';
 
 /** Colors are disabled if standard output is not a terminal or NO_COLOR is set. */

@@ -1,5 +1,5 @@
 /** `picket simulate`: loads the configuration and the current state, simulates events, and prints the outcome. */
-
+import { isCib } from '#src/admin/import/pacemaker/document.ts';
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
@@ -8,9 +8,8 @@ import { findConfig } from '#src/apps/cli/shared/given-file.ts';
 import { CliError } from '#src/apps/cli/shared/run.ts';
 import { socketPath } from '#src/apps/cli/shared/socket-path.ts';
 import { palette, print, printError, width } from '#src/apps/cli/shared/terminal.ts';
-import { isCib } from '#src/config/import/pacemaker/document.ts';
+import { HostError } from '#src/base/ports.ts';
 import { createFiles } from '#src/host/files.ts';
-import { HostError } from '#src/host/ports.ts';
 import type { FailureOutcome } from '#src/sim/whatif/every-failure.ts';
 import {
   loadSimulatedConfig,

@@ -1,9 +1,8 @@
 /** The table that `picket simulate --all` prints. */
-
+import { took } from '#src/base/elapsed-time.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { commandLine } from '#src/conditions/step.ts';
-import { took } from '#src/config/elapsed-time.ts';
 import type { FailureOutcome } from '#src/sim/whatif/every-failure.ts';
 import { type Cell, columns, type OutputStyle, type Palette } from '#src/views/columns.ts';
 

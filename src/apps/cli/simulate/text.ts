@@ -1,9 +1,8 @@
 /** The output of `picket simulate`: a timeline, the final state of each service, and required operator actions. */
-
+import { took } from '#src/base/elapsed-time.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { firstOf, times } from '#src/conditions/format.ts';
-import { took } from '#src/config/elapsed-time.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { FORMS } from '#src/sim/whatif/event-forms.ts';
 import type { ServiceOutcome, Simulated, TimelineEntry } from '#src/sim/whatif/result.ts';
 import { type Cell, columns, type OutputStyle } from '#src/views/columns.ts';

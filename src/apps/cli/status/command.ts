@@ -1,9 +1,8 @@
 /** `picket status`: queries the daemon once, or every second, and prints the result. */
-
 import type { ControlClient } from '#src/api/client.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import type { Clock } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
-import type { Clock } from '#src/host/ports.ts';
 import { check, checkLine, unknown } from '#src/views/status/check.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { timingText } from '#src/views/status/timing.ts';

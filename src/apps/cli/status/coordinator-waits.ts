@@ -2,13 +2,12 @@
  * Only the coordinator has the reasons why services are waiting. This module fetches them and adds them to the status
  * of any other node, so that `picket status` shows the same reasons everywhere.
  */
-
 import type { ControlClient } from '#src/api/client.ts';
 import type { Explanation, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { type Clock, type Millis, waitAtMost } from '#src/base/ports.ts';
 import { condition, hasCode, textFields } from '#src/conditions/catalog.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { type Clock, type Millis, waitAtMost } from '#src/host/ports.ts';
 
 /** The states in which a service may be waiting for a node, or for other services to stop. */
 const WAITING = ['stopped', 'recovering', 'starting', 'stopping'];

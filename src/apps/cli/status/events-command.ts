@@ -1,9 +1,8 @@
 /** `picket events`: prints this node's stored events, or a selection of them, one per line. */
-
 import type { ControlClient } from '#src/api/client.ts';
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { dayAndTime, stamp } from '#src/conditions/times.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { serviceHistory } from '#src/views/history.ts';
 import { findService, isInstanceOrSame, nameRemedy } from '../selection/names.ts';

@@ -1,8 +1,8 @@
 /** `picket status --watch`: redraws the status periodically. On a terminal, the text can be scrolled. */
 import { emitKeypressEvents } from 'node:readline';
 import { stripVTControlCharacters } from 'node:util';
-import { escapeControls } from '#src/config/safe-text.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import { type Clock, type Millis, pause } from '#src/base/ports.ts';
+import { escapeControls } from '#src/base/safe-text.ts';
 import { print } from '../shared/terminal.ts';
 
 const REDRAW_MS: Millis = 1_000;

@@ -1,12 +1,12 @@
 /** Opens the connections to the nodes for a storage command. */
+import { type Cluster, createNode, type Node } from '#src/admin/storage/node.ts';
 import type { ControlClient } from '#src/api/client.ts';
-import { type Cluster, createNode, type Node } from '#src/apps/storage/node.ts';
+import { HostError } from '#src/base/ports.ts';
+import { SILENCE_MS } from '#src/base/remote-port.ts';
 import { createClock } from '#src/host/clock.ts';
 import { commandFile } from '#src/host/installation.ts';
-import { HostError } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { openRemoteHost, type RemoteConnection } from '#src/host/remote/client.ts';
-import { SILENCE_MS } from '#src/host/remote/port.ts';
 import { good } from '../setup/change.ts';
 import { asRoot, type Login, logIn, loginsTo, SSH_FAILED } from '../setup/login.ts';
 import { CliError } from '../shared/run.ts';

@@ -1,13 +1,12 @@
 /** Declares `picket disk`, `picket guest create|cdrom|remove`, `picket node rebuild` and `picket drbd resolve|set-link`. */
-
 import { type Command, Option } from 'commander';
-import type { DirectoryRequest } from '#src/apps/storage/directory-init.ts';
-import type { NewSize } from '#src/apps/storage/disk-grow.ts';
-import type { InitRequest } from '#src/apps/storage/disk-init.ts';
-import type { CdromRequest } from '#src/apps/storage/guest-cdrom.ts';
-import type { GuestRequest } from '#src/apps/storage/guest-create.ts';
-import type { RebuildRequest } from '#src/apps/storage/node-rebuild.ts';
-import type { Placement } from '#src/apps/storage/scope.ts';
+import type { DirectoryRequest } from '#src/admin/storage/directory-init.ts';
+import type { NewSize } from '#src/admin/storage/disk-grow.ts';
+import type { InitRequest } from '#src/admin/storage/disk-init.ts';
+import type { CdromRequest } from '#src/admin/storage/guest-cdrom.ts';
+import type { GuestRequest } from '#src/admin/storage/guest-create.ts';
+import type { RebuildRequest } from '#src/admin/storage/node-rebuild.ts';
+import type { Placement } from '#src/admin/storage/scope.ts';
 import { declareRestore } from '../backup/declare-restore.ts';
 import { declareSnapshot } from '../backup/declare-snapshot.ts';
 import { type GuestAddOptions, guestAttributes } from '../guest/add.ts';
@@ -80,7 +79,7 @@ export function declareStorage(program: Command, end: End): void {
         const { waitForNode } = await import('./wait-for-node.ts');
         await end(command, (client) => waitForNode(client, node).then(() => 0));
       }
-      const { planNodeRebuild } = await import('#src/apps/storage/node-rebuild.ts');
+      const { planNodeRebuild } = await import('#src/admin/storage/node-rebuild.ts');
       await run(
         command,
         (cluster) => planNodeRebuild(cluster, node, options),
@@ -107,7 +106,7 @@ export function declareStorage(program: Command, end: End): void {
     'move replication and migration to another link, while the guests keep running',
     'drbd set-link eno2',
   ).action(async (link: string, _options: unknown, command: Command) => {
-    const { planSetLink } = await import('#src/apps/storage/set-link.ts');
+    const { planSetLink } = await import('#src/admin/storage/set-link.ts');
     await run(command, (cluster) => planSetLink(cluster, link));
   });
 
@@ -158,12 +157,12 @@ function declareDisk(disk: Command, run: Run, end: End): void {
             'a directory cannot be combined with devices, --design, --vg, --size or --link',
             2,
           );
-        const { planDirectoryInit } = await import('#src/apps/storage/directory-init.ts');
+        const { planDirectoryInit } = await import('#src/admin/storage/directory-init.ts');
         return run(command, (cluster) => planDirectoryInit(cluster, file(directory), options));
       }
       if (options.design === 'drbd' && (options.size ?? options.link) !== undefined)
         throw new CliError('--size and --link require --design gfs2 or clvm', 2);
-      const { planDiskInit } = await import('#src/apps/storage/disk-init.ts');
+      const { planDiskInit } = await import('#src/admin/storage/disk-init.ts');
       await run(command, (cluster) => planDiskInit(cluster, devices, options));
     });
 
@@ -191,8 +190,8 @@ function declareDisk(disk: Command, run: Run, end: End): void {
     )
     .action(async (name: string, options: DiskOptions, command: Command) => {
       const { attach } = options;
-      const { planDiskCreate } = await import('#src/apps/storage/disk-create.ts');
-      const { planDiskAttach } = await import('#src/apps/storage/disk-attach.ts');
+      const { planDiskCreate } = await import('#src/admin/storage/disk-create.ts');
+      const { planDiskAttach } = await import('#src/admin/storage/disk-attach.ts');
       await run(
         command,
         (cluster) =>
@@ -209,7 +208,7 @@ function declareDisk(disk: Command, run: Run, end: End): void {
     'attach an existing disk to a guest, even while it is running',
     'disk attach data0 web0',
   ).action(async (name: string, guest: string, _options: unknown, command: Command) => {
-    const { planDiskAttach } = await import('#src/apps/storage/disk-attach.ts');
+    const { planDiskAttach } = await import('#src/admin/storage/disk-attach.ts');
     await run(command, (cluster) => planDiskAttach(cluster, name, guest));
   });
 
@@ -220,7 +219,7 @@ function declareDisk(disk: Command, run: Run, end: End): void {
       (text): NewSize => ({ bytes: size(text.replace(/^\+/, '')), isRelative: text.startsWith('+') }),
     )
     .action(async (name: string, wanted: NewSize, _options: unknown, command: Command) => {
-      const { planDiskGrow } = await import('#src/apps/storage/disk-grow.ts');
+      const { planDiskGrow } = await import('#src/admin/storage/disk-grow.ts');
       await run(command, (cluster) => planDiskGrow(cluster, name, wanted));
     });
 
@@ -230,14 +229,14 @@ function declareDisk(disk: Command, run: Run, end: End): void {
     'compare the DRBD copies, and report blocks that differ',
     'disk verify web0',
   ).action(async (names: readonly string[], _options: unknown, command: Command) => {
-    const { planDiskVerify } = await import('#src/apps/storage/disk-verify.ts');
+    const { planDiskVerify } = await import('#src/admin/storage/disk-verify.ts');
     await run(command, (cluster) => planDiskVerify(cluster, names), 'read');
   });
 
   planned(disk, 'remove <disk>', 'delete an unused disk and its data', 'disk remove data0')
     .option(...IF_NEEDED)
     .action(async (name: string, _options: unknown, command: Command) => {
-      const { planDiskRemove } = await import('#src/apps/storage/disk-remove.ts');
+      const { planDiskRemove } = await import('#src/admin/storage/disk-remove.ts');
       await run(command, (cluster) => planDiskRemove(cluster, name, command.opts()));
     });
 }
@@ -345,7 +344,7 @@ function declareGuest(guest: Command, run: Run): void {
     .option('--force', 'create the guest even if a node lacks the memory or fails another check')
     .action(async (name: string, extra: readonly string[], options: CreateOptions, command: Command) => {
       const request = guestRequest(options, extra);
-      const { planGuestCreate } = await import('#src/apps/storage/guest-create.ts');
+      const { planGuestCreate } = await import('#src/admin/storage/guest-create.ts');
       await run(command, (cluster) => planGuestCreate(cluster, name, request), 'change-degraded');
     });
 
@@ -369,7 +368,7 @@ function declareGuest(guest: Command, run: Run): void {
       ) => {
         if ((image === undefined) !== (options.eject === true))
           throw new CliError('specify either an ISO image or --eject', 2);
-        const { planGuestCdrom } = await import('#src/apps/storage/guest-cdrom.ts');
+        const { planGuestCdrom } = await import('#src/admin/storage/guest-cdrom.ts');
         await run(command, (cluster) => planGuestCdrom(cluster, name, image, options));
       },
     );
@@ -388,7 +387,7 @@ function declareGuest(guest: Command, run: Run): void {
         { deleteDisk = [] }: { readonly deleteDisk?: readonly string[] },
         command: Command,
       ) => {
-        const { planGuestRemove } = await import('#src/apps/storage/guest-remove.ts');
+        const { planGuestRemove } = await import('#src/admin/storage/guest-remove.ts');
         await run(command, (cluster) => planGuestRemove(cluster, name, deleteDisk, command.opts()));
       },
     );

@@ -1,10 +1,10 @@
 /** `picket disk list`. */
-import { type Disk, hasTag, isIncomplete, OWNED } from '#src/apps/storage/designs/design.ts';
-import { type Inventory, takeInventory, usersOf } from '#src/apps/storage/inventory.ts';
-import type { Cluster } from '#src/apps/storage/node.ts';
-import { type SnapshotRecord, snapshotWith } from '#src/apps/storage/snapshot-record.ts';
-import { sizeText } from '#src/apps/storage/values.ts';
-import { oneLine } from '#src/config/safe-text.ts';
+import { type Disk, hasTag, isIncomplete, OWNED } from '#src/admin/storage/designs/design.ts';
+import { type Inventory, takeInventory, usersOf } from '#src/admin/storage/inventory.ts';
+import type { Cluster } from '#src/admin/storage/node.ts';
+import { type SnapshotRecord, snapshotWith } from '#src/admin/storage/snapshot-record.ts';
+import { sizeText } from '#src/admin/storage/values.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { columns } from '#src/views/columns.ts';
 import { palette, print, printError, width } from '../shared/terminal.ts';
 

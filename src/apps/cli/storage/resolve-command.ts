@@ -1,6 +1,6 @@
 /** The dialog of `picket drbd resolve`. */
-import { inspectSplitBrain } from '#src/apps/storage/split-brain.ts';
-import { sizeText } from '#src/apps/storage/values.ts';
+import { inspectSplitBrain } from '#src/admin/storage/split-brain.ts';
+import { sizeText } from '#src/admin/storage/values.ts';
 import { agrees, askFor, terminalAsker } from '../setup/ask.ts';
 import type { ChangeOptions } from '../setup/change.ts';
 import { CliError } from '../shared/run.ts';

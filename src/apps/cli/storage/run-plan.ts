@@ -1,11 +1,11 @@
 /** Shows the plan of a storage command, asks for confirmation, and executes it. */
+import type { Cluster } from '#src/admin/storage/node.ts';
+import { execute, type Plan } from '#src/admin/storage/plan.ts';
 import type { ControlClient } from '#src/api/client.ts';
-import type { Cluster } from '#src/apps/storage/node.ts';
-import { execute, type Plan } from '#src/apps/storage/plan.ts';
-import { oneLine } from '#src/config/safe-text.ts';
+import { sameJson } from '#src/base/json.ts';
+import { type Clock, type Millis, pause } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
-import { sameJson } from '#src/host/json.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import { askToContinue, confirm } from '../fencing/commands.ts';
 import { withOperation } from '../rolling/operation.ts';
 import { refusalText, runSteps } from '../rolling/steps.ts';

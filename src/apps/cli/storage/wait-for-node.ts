@@ -1,9 +1,9 @@
 /** The wait of `picket node rebuild --pending`. */
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
+import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { createClock } from '#src/host/clock.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import { CliError } from '../shared/run.ts';
 import { printError } from '../shared/terminal.ts';
 

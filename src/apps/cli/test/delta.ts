@@ -1,8 +1,8 @@
 /** `picket test delta`: shows what a configuration change would stop and start, without applying it. */
 import { agents } from '#src/agents/registry.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { configDelta, type ServiceDelta } from '#src/config/delta.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { createFiles } from '#src/host/files.ts';
 import { print } from '../shared/terminal.ts';
 import { readTestFile } from './file.ts';

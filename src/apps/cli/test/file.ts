@@ -1,13 +1,13 @@
 /** Reads the services of a file for `picket test`, tolerating errors where possible. */
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
+import type { Files } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
+import { suggestion } from '#src/base/suggest.ts';
 import { loadServices, type ServicesOfFile } from '#src/config/load-services.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { formatProblems } from '#src/config/reading/report.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { serviceId, serviceNear } from '#src/config/services/no-service.ts';
-import { suggestion } from '#src/config/suggest.ts';
-import type { Files } from '#src/host/ports.ts';
 import { readConfig } from '../shared/given-file.ts';
 import { CliError } from '../shared/run.ts';
 import { printError } from '../shared/terminal.ts';

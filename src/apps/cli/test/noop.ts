@@ -1,8 +1,7 @@
 /** `picket test noop`: prints the operations that would start or stop a service, without running them. */
-
+import { oneLine } from '#src/base/safe-text.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder, stopOrder } from '#src/config/resources/order.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { createFiles } from '#src/host/files.ts';
 import { print } from '../shared/terminal.ts';
 import { findService, readTestFile } from './file.ts';

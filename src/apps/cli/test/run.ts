@@ -5,16 +5,16 @@
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
+import { errorMessage, type Files, type Log } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { findNode, isSameHost } from '#src/config/node-names.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { redactingAgents } from '#src/config/secrets/redacting-agents.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
-import { errorMessage, type Files, type Log } from '#src/host/ports.ts';
 import type { LocalEvent } from '#src/resources/node/local-types.ts';
 import { createResourceRunner } from '#src/resources/node/resource-runner.ts';
 import { monitorResource, startTree, stopTree } from '#src/resources/node/tree-runner.ts';

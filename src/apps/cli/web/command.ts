@@ -1,12 +1,12 @@
 /** `picket web`: prints a link to this node's web page, and starts picket-web if it is not running. */
 import { askForLink, type Link, type LinkRequest, webPlaces } from '#src/api/web-links.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import { dayAndTime } from '#src/conditions/times.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
 import { commandFile } from '#src/host/installation.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import { readHostname } from '../shared/hostname.ts';
 import { CliError } from '../shared/run.ts';
 import { socketPath } from '../shared/socket-path.ts';

@@ -2,10 +2,10 @@
  * Starts picket-reporter, and kills it if it hangs or leaks. A thread would not do, because V8 aborts the whole process
  * if a single allocation exceeds a thread's heap limit.
  */
+import type { Host, LocalStream, Millis } from '#src/base/ports.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import { type Culprit, PART_NAMES } from '#src/cluster/reporter/contract.ts';
 import { programFile } from '#src/host/installation.ts';
-import type { Host, LocalStream, Millis } from '#src/host/ports.ts';
 import type { DaemonOptions } from '../options.ts';
 import {
   type Batch,

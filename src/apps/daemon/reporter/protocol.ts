@@ -1,11 +1,11 @@
 /** The messages between picketd and picket-reporter, and their encoding. Both ends are always the same build. */
 import { deserialize, serialize } from 'node:v8';
 import type { ClusterEvent } from '#src/api/types/status.ts';
+import type { LogFields } from '#src/base/ports.ts';
 import type { Fault, Notice, PartName } from '#src/cluster/reporter/contract.ts';
 import type { Observations } from '#src/cluster/reporter/view.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { LogLevel } from '#src/host/log.ts';
-import type { LogFields } from '#src/host/ports.ts';
 import { BUNDLED_COMMIT, VERSION } from '#src/wire/version.ts';
 import type { StateUpdate } from './state-copy.ts';
 

@@ -2,7 +2,6 @@
  * Accepts commands from the page, asks for confirmation where required, and keeps their results. A command continues,
  * and its result is shown, even if the browser that issued it has disconnected.
  */
-
 import type { ControlClient } from '#src/api/client.ts';
 import { ProblemError, problem } from '#src/api/problem.ts';
 import type { ServiceCommand } from '#src/api/types/commands.ts';
@@ -11,9 +10,9 @@ import { inDependencyOrder } from '#src/apps/cli/selection/dependencies.ts';
 import { runSelection } from '#src/apps/cli/selection/run.ts';
 import { moveOf } from '#src/apps/cli/services/command.ts';
 import { CliError } from '#src/apps/cli/shared/run.ts';
+import type { Clock, Millis } from '#src/base/ports.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
 import type { OrderView, Question, RichText } from '#src/views/web/model.ts';
 import { isDangerous, readOrder } from '#src/views/web/orders.ts';
 import { choice } from '#src/views/web/rich-text.ts';

@@ -1,8 +1,8 @@
 /** The state of one node's fence in one view, and the functions that all stages of a fence share. */
+import type { Millis } from '#src/base/ports.ts';
 import { type FenceRecord, fenceKey } from '#src/cluster/ledger/records.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { FenceJob, RequestedFenceAction } from '#src/fencing/fence-types.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { PowerRestorer } from '../power-restore.ts';

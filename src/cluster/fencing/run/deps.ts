@@ -1,4 +1,5 @@
 /** What the fence controller needs from the rest of the coordinator. */
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Evidence } from '#src/fencing/evidence.ts';
 import type {
@@ -7,7 +8,6 @@ import type {
   FenceRequest,
   RequestedFenceAction,
 } from '#src/fencing/fence-types.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Epoch, NodeId } from '#src/membership/types.ts';
 import type { AskToFence } from '../fencing-by-others.ts';
 import type { RestoringDeps } from '../power-restore.ts';

@@ -2,9 +2,9 @@
  * Records that a node is off, which releases its services (S2). During a view, only `prove` does that, and it has three
  * callers: a fence device's confirmation, an operator's confirmation, and the expiry of the node's watchdog.
  */
+import { type Millis, pause } from '#src/base/ports.ts';
 import type { FenceRecord } from '#src/cluster/ledger/records.ts';
 import type { FenceProgress } from '#src/fencing/fence-types.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import type { NodeId, NodeRecord } from '#src/membership/types.ts';
 import { fromWhom } from '../messages.ts';

@@ -1,8 +1,8 @@
 /** Builds the request for a fence job: how long it waits, what it checks before a power-off, and which members help. */
+import { pause } from '#src/base/ports.ts';
 import type { FenceRecord } from '#src/cluster/ledger/records.ts';
 import type { Comeback, FenceHelp, FenceRequest, RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import { responsiveFirst } from '#src/fencing/method-order.ts';
-import { pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { createHelp } from '../fencing-by-others.ts';
 import type { Run, RunContext } from './context.ts';

@@ -3,9 +3,9 @@
  * on, only the directive in the ledger matters: any coordinator executes it (coordinator.ts), and the target
  * node follows it (executor.ts).
  */
-
 import type { ClusterControl } from '#src/api/operations.ts';
 import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { RebootStep } from '#src/cluster/base/call-schemas.ts';
 import { FORWARD_MS } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
@@ -26,7 +26,6 @@ import { begun, notRebooted, viewChanged } from '#src/cluster/services/directive
 import { LONGEST_WAIT_MS } from '#src/cluster/services/drain.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { isFixedLimit } from '#src/config/services/migration-limits.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Incarnation } from '#src/membership/types.ts';

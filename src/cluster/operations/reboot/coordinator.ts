@@ -2,7 +2,7 @@
  * Executes the `reboot:ID` directives on the coordinator. Once a node is drained, the directive is updated to instruct
  * it to reboot, unless that would cost quorum. Each wait has a timeout, after which the directive records the failure.
  */
-
+import type { Cancel, Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
   failing,
@@ -14,7 +14,6 @@ import {
 import type { Directives } from '#src/cluster/ledger/directives.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
 import { sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
 import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId, View } from '#src/membership/types.ts';

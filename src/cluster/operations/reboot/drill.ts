@@ -3,9 +3,9 @@
  * (reset/executor.ts), or tests its watchdog (quorum/watchdog-test.ts).
  * This module checks the preconditions, aborts a drill that fails, and records the result.
  */
-
 import type { DrillCommand, NodePlan, PlanResult } from '#src/api/types/reboots.ts';
 import type { DrillStatus } from '#src/api/types/status.ts';
+import { duration } from '#src/base/elapsed-time.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { failing, isRebootPending, rebootKey } from '#src/cluster/ledger/directive-records.ts';
 import { type DrillRecord, drillKey, openDrill } from '#src/cluster/ledger/planned-reboot-records.ts';
@@ -13,7 +13,6 @@ import { lastReboot } from '#src/cluster/ledger/reboot-records.ts';
 import { type FenceRecord, fenceEpoch, fenceRecords } from '#src/cluster/ledger/records.ts';
 import { currentTerms, type WatchdogTestResult } from '#src/cluster/ledger/watchdog-terms.ts';
 import { REPAIR_WATCHDOG } from '#src/conditions/drill.ts';
-import { duration } from '#src/config/elapsed-time.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { isFixedLimit, STEP_TIMEOUT_MS } from '#src/config/services/migration-limits.ts';
 import { whyNoDrill } from '#src/fencing/drillable.ts';

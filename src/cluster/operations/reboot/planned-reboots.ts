@@ -1,8 +1,9 @@
 /** Routes reboot plans, rolling reboots and drills to the coordinator, and keeps them advancing there. */
-
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { PlanResult, RollingRebootCommand } from '#src/api/types/reboots.ts';
+import type { Millis } from '#src/base/ports.ts';
+import { createQueue } from '#src/base/queue.ts';
 import type { ArgumentOf, CallTo } from '#src/cluster/base/calls.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
@@ -11,8 +12,6 @@ import { viewChanged } from '#src/cluster/services/directive-messages.ts';
 import { onlyCopyRefusal } from '#src/cluster/services/only-copies.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
-import { createQueue } from '#src/host/queue.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import { nodesWithout } from '#src/membership/peer-view.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';

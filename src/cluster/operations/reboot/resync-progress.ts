@@ -1,7 +1,7 @@
 /** Detects whether DRBD resyncs make progress. The ledger has only steps of ten percent, each of which can take hours. */
+import type { DrbdResource, Millis } from '#src/base/ports.ts';
 import { askMembers } from '#src/cluster/base/ask-members.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { DrbdResource, Millis } from '#src/host/ports.ts';
 
 /**
  * Returns a count that increases whenever a resync has advanced during the step. The members are queried only while

@@ -2,9 +2,10 @@
  * `picket reboot --all`, on the coordinator. The sequence is a ledger record, because both the client's host and the
  * coordinator reboot along the way. Each step is an ordinary reboot directive.
  */
-
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { PlanResult, RollingRebootCommand } from '#src/api/types/reboots.ts';
+import { duration } from '#src/base/elapsed-time.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { isRebootPending } from '#src/cluster/ledger/directive-records.ts';
 import {
@@ -15,9 +16,7 @@ import {
 import { rollingObstacle } from '#src/cluster/ledger/rolling-progress.ts';
 import { hasMigrations } from '#src/cluster/ledger/services-on.ts';
 import { viewChanged } from '#src/cluster/services/directive-messages.ts';
-import { duration } from '#src/config/elapsed-time.ts';
 import { isFixedLimit, STEP_TIMEOUT_MS } from '#src/config/services/migration-limits.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { awayFrom } from '#src/resources/rules/home.ts';
 import {

@@ -1,9 +1,9 @@
 /** The limits that apply to every automatic reset of a node. */
 import type { CommandResult } from '#src/api/types/commands.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 /**
  * The minimum time between two resets of a node. A damaged file system fails again after each reset, so without this

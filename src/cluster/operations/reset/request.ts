@@ -1,8 +1,8 @@
 /** Requests a reset of this host when nothing else can repair it. Asks once per view, and retries until accepted. */
 import type { CommandResult } from '#src/api/types/commands.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { directive, rebootKey } from '#src/cluster/ledger/directive-records.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Epoch, NodeId } from '#src/membership/types.ts';

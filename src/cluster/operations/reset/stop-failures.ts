@@ -3,7 +3,7 @@
  * reboot/coordinator.ts executes it once the node is drained. While the fence would do harm, the directive records the
  * reason instead, and the node keeps its other services.
  */
-
+import type { Cancel, Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
   type DirectiveRecord,
@@ -15,7 +15,6 @@ import type { Directives } from '#src/cluster/ledger/directives.ts';
 import { lastReboot, lastReset } from '#src/cluster/ledger/reboot-records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
 import type { ServiceController } from '../../services/controller.ts';
 import { LONGEST_WAIT_MS } from '../../services/drain.ts';

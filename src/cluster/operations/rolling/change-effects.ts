@@ -1,10 +1,10 @@
 /** The fence devices and the running services that a change of cluster.xml affects. */
+import { sameJson } from '#src/base/json.ts';
 import { nodeChanges } from '#src/cluster/config/restart-parts.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import { fenceDevices, type ListedDevice } from '#src/fencing/agents/device-list.ts';
-import { sameJson } from '#src/host/json.ts';
 import type { Ledger } from '#src/membership/types.ts';
 
 /**

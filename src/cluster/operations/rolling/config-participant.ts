@@ -1,14 +1,13 @@
 /** A member's part in `picket config apply`: it checks the new file, stores it, and restarts its daemon. */
-
 import type { RestartResult } from '#src/api/types/commands.ts';
 import type { StepResult } from '#src/api/types/rolling.ts';
+import { HostError } from '#src/base/ports.ts';
 import type { ConfigRequest, ConfigState } from '#src/cluster/base/call-schemas.ts';
 import type { Configuration } from '#src/cluster/base/configuration.ts';
 import type { LocalConfig } from '#src/cluster/config/local-config.ts';
 import { nodeChanges, restartObjections } from '#src/cluster/config/restart-parts.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { HostError } from '#src/host/ports.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import { copyHoldersHere } from '#src/preflight/drbd/stranded-copies.ts';
 import { type Participant, type RollingDeps, step } from './members.ts';

@@ -2,12 +2,11 @@
  * A member's part in `picket key rotate`. The key file marks the new key until the old ones are removed. A node switches
  * only to the key that was added last, so a later rotation supersedes a concurrent one. No request returns a key.
  */
-
 import type { StepResult } from '#src/api/types/rolling.ts';
+import { sameJson } from '#src/base/json.ts';
+import { HostError } from '#src/base/ports.ts';
 import type { KeyRequest, KeyState } from '#src/cluster/base/call-schemas.ts';
 import { formatKeys, type Key, parseKeys } from '#src/config/key-file.ts';
-import { sameJson } from '#src/host/json.ts';
-import { HostError } from '#src/host/ports.ts';
 import { keysOfPeers, peersCutOffBy } from '#src/membership/key-rotation.ts';
 import { type ClusterKeys, deriveKeys } from '#src/wire/keys.ts';
 import { type Participant, type RollingDeps, step } from './members.ts';

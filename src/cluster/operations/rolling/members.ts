@@ -2,14 +2,13 @@
  * Requests to the members during a change that proceeds one node at a time. No node stores the progress of such a
  * change. Each step is derived from the members' current state, so that any node can continue after an interruption.
  */
-
 import type { StepResult } from '#src/api/types/rolling.ts';
+import { HostError } from '#src/base/ports.ts';
+import { createQueue } from '#src/base/queue.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import { HostError } from '#src/host/ports.ts';
-import { createQueue } from '#src/host/queue.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
 

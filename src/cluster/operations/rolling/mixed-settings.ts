@@ -1,13 +1,13 @@
 /** Decides whether daemons with the old and the new startup settings can form one cluster during a rolling restart. */
+import { formatDuration } from '#src/base/duration.ts';
+import { sameJson } from '#src/base/json.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { nodeChanges } from '#src/cluster/config/restart-parts.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { listed } from '#src/conditions/format.ts';
 import { START_WITNESS } from '#src/conditions/remedies.ts';
-import { formatDuration } from '#src/config/duration.ts';
 import { isReweighted } from '#src/config/membership/pair.ts';
 import type { ClusterConfig, HeartbeatConfig } from '#src/config/model.ts';
-import { sameJson } from '#src/host/json.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 

@@ -1,6 +1,7 @@
 /** Predicts what status would report after a change of cluster.xml. Failed tests of devices never refuse a change. */
-
 import type { ConfigPreview } from '#src/api/types/rolling.ts';
+import { type Millis, NO_LOG, pause, waitAtMost } from '#src/base/ports.ts';
+import { mapTexts } from '#src/base/safe-text.ts';
 import type { MemberPreview, MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { Configuration } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -15,11 +16,9 @@ import { unknownReadiness } from '#src/cluster/reporter/summary.ts';
 import type { Supervisor } from '#src/cluster/reporter/supervisor.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
-import { mapTexts } from '#src/config/safe-text.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { type DeviceTest, testDevice } from '#src/fencing/agents/calls.ts';
 import type { ListedDevice } from '#src/fencing/agents/device-list.ts';
-import { type Millis, NO_LOG, pause, waitAtMost } from '#src/host/ports.ts';
 import { createWitnessClient } from '#src/membership/witness-client.ts';
 import { changedDevices, stoppedDependents, strandedServices } from './change-effects.ts';
 

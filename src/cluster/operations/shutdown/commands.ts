@@ -4,6 +4,7 @@
  */
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { result } from '#src/cluster/base/result.ts';
@@ -14,7 +15,6 @@ import { viewChanged } from '#src/cluster/services/directive-messages.ts';
 import { onlyCopyRefusal } from '#src/cluster/services/only-copies.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import { nodesWithout } from '#src/membership/peer-view.ts';

@@ -2,6 +2,7 @@
  * Executes `picket shutdown` on the coordinator. All stops are recorded at once, each with its node as the target of the
  * next start, so that a power failure loses no placement. The order runner then holds each stop until its turn.
  */
+import type { Cancel, Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Submit } from '#src/cluster/ledger/directive-effects.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
@@ -14,7 +15,6 @@ import {
   shutdownOf,
 } from '#src/cluster/ledger/shutdown-record.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
 import { sameMembers } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';

@@ -1,5 +1,5 @@
 /** The time limit of `picket shutdown --within`. Each node measures it on its own clock, so it needs no coordinator. */
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
 
 export interface ShutdownDeadline {
   /** Sets the deadline, unless an earlier one is set. */

@@ -1,5 +1,6 @@
 /** Describes what `picket shutdown` would do, and which services block it. */
 import type { ShutdownPlan } from '#src/api/types/shutdown.ts';
+import type { Millis } from '#src/base/ports.ts';
 import {
   directive,
   inMaintenance,
@@ -13,7 +14,6 @@ import { cleanUp, needsCleanup } from '#src/cluster/services/clean-up.ts';
 import type { Stuck } from '#src/cluster/services/leavers.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';

@@ -1,7 +1,7 @@
 /** Moves services back to a preferred node. */
+import type { Millis } from '#src/base/ports.ts';
 import { stableSince } from '#src/cluster/ledger/network-records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { keepsGroupAway } from '#src/resources/rules/dependents.ts';
 import {

@@ -1,7 +1,7 @@
 /** Moves the services off nodes that are leaving the cluster. */
+import type { Millis } from '#src/base/ports.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { stopWaves } from '#src/resources/rules/dependents.ts';
 import type { Mover, MovingDeps } from './mover.ts';

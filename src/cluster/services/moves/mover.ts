@@ -1,8 +1,8 @@
 /** Moves one running service and its keep_together group. The other files in this directory decide when to do that. */
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { concurrentMigrations } from '#src/config/services/migration-limits.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { Migratable } from '#src/resources/migratable.ts';
 import { movesPausedUntil } from '#src/resources/rules/canceled-move.ts';

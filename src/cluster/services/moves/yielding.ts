@@ -1,6 +1,6 @@
 /** The moves that `yields_to` requires, on the coordinator. */
+import type { Millis } from '#src/base/ports.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { colocated, stopWaves } from '#src/resources/rules/dependents.ts';
 import { displacedBy, stuckYielder, yieldsOn } from '#src/resources/rules/yielding.ts';

@@ -7,7 +7,7 @@
  * minute, and keeps the longer timeout if it then responds. A BMC that opens a session and then stops responding is
  * alive, so it gets the rest of the device's timeout.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import {
   type AgentAction,
@@ -17,7 +17,6 @@ import {
   CALLED_OFF,
   failed,
 } from '#src/fencing/drivers/driver.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { type Call, type Run, usesIpmitool, withCall } from './call.ts';
 import type { IpmiCommand } from './ipmitool-call.ts';
 import { silence, stalled } from './messages.ts';

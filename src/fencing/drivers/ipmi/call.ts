@@ -1,9 +1,8 @@
 /** The context of one fence_ipmi call: the known properties of the BMC, and the deadline. */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import { type AgentPorts, type Failed, failed } from '#src/fencing/drivers/driver.ts';
 import { passwordOf } from '#src/fencing/drivers/password.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { type Keeper, keeperOf } from './keeper.ts';
 import { activityOf, type Learned, recall } from './memory.ts';
 import type { Refusal } from './messages.ts';

@@ -1,6 +1,5 @@
 /** The built-in IPMI driver, fence_ipmi. */
-
-import { canonicalIp } from '#src/config/addresses/address.ts';
+import { canonicalIp } from '#src/base/address.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import { type AgentPorts, type BuiltInDriver, type Failed, failed } from '#src/fencing/drivers/driver.ts';
 import { type Call, IPMI_AGENT, usesIpmitool, withCall } from './call.ts';

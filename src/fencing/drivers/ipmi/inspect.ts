@@ -1,11 +1,10 @@
 /** Queries the identity of a BMC and the privilege of its account. Also serves external agents, through ipmitool. */
-
+import type { Commands, Files, Millis } from '#src/base/ports.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import { asLibraryReads, readsByLibrary } from '#src/fencing/drivers/attributes.ts';
 import { type AgentPorts, type DeviceDetails, type Failed, runTool } from '#src/fencing/drivers/driver.ts';
 import { type Identity, identityOf } from '#src/fencing/drivers/identity.ts';
 import { askAbout, GET_DEVICE_ID, productOf } from '#src/fencing/drivers/ipmi/lan/inventory.ts';
-import type { Commands, Files, Millis } from '#src/host/ports.ts';
 import { type Call, IPMI_AGENT, usesIpmitool, withCall } from './call.ts';
 import { login } from './ipmitool-call.ts';
 import { type Candidate, negotiate } from './negotiate.ts';

@@ -1,7 +1,6 @@
 /** Keeps BMC sessions open while a node may have to be fenced. Otherwise, each session is closed after its call. */
-
+import type { Cancel, Datagrams, Millis } from '#src/base/ports.ts';
 import { perDaemon } from '#src/fencing/drivers/per-daemon.ts';
-import type { Cancel, Datagrams, Millis } from '#src/host/ports.ts';
 import type { BmcSession } from './lan/bmc-session.ts';
 import type { IpmiSettings } from './settings.ts';
 

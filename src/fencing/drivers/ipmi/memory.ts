@@ -1,7 +1,6 @@
 /** Remembers, per daemon, the fastest way to reach each BMC and which BMCs need longer timeouts. */
-
+import type { Datagrams, Millis } from '#src/base/ports.ts';
 import { perDaemon } from '#src/fencing/drivers/per-daemon.ts';
-import type { Datagrams, Millis } from '#src/host/ports.ts';
 import { type IpmiSettings, SUITES } from './settings.ts';
 
 export interface Learned {

@@ -1,9 +1,8 @@
 /** The error messages of fence_ipmi, with the most likely causes. */
-
-import { durationText } from '#src/config/elapsed-time.ts';
-import { abridged } from '#src/config/safe-text.ts';
+import { durationText } from '#src/base/elapsed-time.ts';
+import type { Millis } from '#src/base/ports.ts';
+import { abridged } from '#src/base/safe-text.ts';
 import { meaningfulLines, redact } from '#src/fencing/drivers/output.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { hex } from './lan/message.ts';
 import { type IpmiSettings, SUITES } from './settings.ts';
 

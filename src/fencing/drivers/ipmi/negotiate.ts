@@ -2,11 +2,10 @@
  * Finds a cipher suite and a privilege level with which the BMC opens a session. BMCs refuse a disabled suite with
  * almost any status, so only a wrong password or key ends the search early.
  */
-
-import { canonicalIp } from '#src/config/addresses/address.ts';
+import { canonicalIp } from '#src/base/address.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { type Failed, failed } from '#src/fencing/drivers/driver.ts';
 import { type LoginLimit, loginLimit } from '#src/fencing/drivers/login-limit.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Call, Run } from './call.ts';
 import { privilegesFor, suitesFor } from './memory.ts';
 import { noSession, noSuite, type Refusal } from './messages.ts';

@@ -2,7 +2,7 @@
  * Obtains a working session, either kept or new. A BMC ignores requests in a session that it has discarded, so a kept
  * session is tested with a harmless request first. If the response is overdue, a new login starts concurrently.
  */
-
+import { type Millis, pause } from '#src/base/ports.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import {
   type AgentPorts,
@@ -11,7 +11,6 @@ import {
   failed,
   type KeptSessions,
 } from '#src/fencing/drivers/driver.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import { type Call, type Run, usesIpmitool, withCall } from './call.ts';
 import { keeperOf, type Live } from './keeper.ts';
 import { LEVELS, setSessionPrivilege } from './lan/commands.ts';

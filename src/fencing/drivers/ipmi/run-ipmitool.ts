@@ -1,7 +1,6 @@
 /** Runs ipmitool within the limit on failed logins and the remainder of the device's timeout. */
-
+import type { CommandOutcome, Millis } from '#src/base/ports.ts';
 import { CALLED_OFF, type Failed, failed, OUT_OF_TURN, runTool } from '#src/fencing/drivers/driver.ts';
-import type { CommandOutcome, Millis } from '#src/host/ports.ts';
 import type { Call, Run } from './call.ts';
 import { type IpmiCommand, type IpmitoolCall, ipmitoolCall } from './ipmitool-call.ts';
 import { refusal, refusalIn, silence, stalled } from './messages.ts';

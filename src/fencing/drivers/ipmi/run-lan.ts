@@ -1,7 +1,6 @@
 /** Sends one power command or takes one reading with the built-in IPMI client. */
-
+import { type Millis, pause } from '#src/base/ports.ts';
 import { CALLED_OFF, OUT_OF_TURN } from '#src/fencing/drivers/driver.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import type { Call, Run } from './call.ts';
 import type { IpmiCommand } from './ipmitool-call.ts';
 import type { BmcSession } from './lan/bmc-session.ts';

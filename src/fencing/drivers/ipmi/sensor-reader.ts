@@ -2,11 +2,10 @@
  * Reads the sensors of a BMC without getting in the way of a fence. One session stays open between readings, because a
  * login is expensive and many BMCs log each one. A fence closes that session before it logs in.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import type { AgentPorts, SensorFault, SensorReader } from '#src/fencing/drivers/driver.ts';
 import { LONG_PAUSE, sensorPauses } from '#src/fencing/drivers/sensor-pauses.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { usesIpmitool, withCall } from './call.ts';
 import type { BmcSession } from './lan/bmc-session.ts';
 import { GET_CHASSIS_STATUS, readPowerState } from './lan/commands.ts';

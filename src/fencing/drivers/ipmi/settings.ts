@@ -1,5 +1,6 @@
 /** Parses the settings of the built-in fence_ipmi, which accepts fence_ipmilan's old and new attribute names. */
-import { canonicalIp } from '#src/config/addresses/address.ts';
+import { canonicalIp } from '#src/base/address.ts';
+import type { Millis } from '#src/base/ports.ts';
 import {
   type AttributeReader,
   flag,
@@ -8,7 +9,6 @@ import {
   parseSettings,
   whole,
 } from '#src/fencing/drivers/settings.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 export interface IpmiSettings {
   readonly host: string;

@@ -1,5 +1,5 @@
 /** The response timeouts of fence_ipmi. */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { Learned } from './memory.ts';
 import type { IpmiSettings } from './settings.ts';
 

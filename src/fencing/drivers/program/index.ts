@@ -2,8 +2,8 @@
  * Runs an external fence agent with the fence-agents protocol: parameters on standard input, and the result in the exit
  * code. Passwords are only passed on standard input, and never appear in arguments, the environment or the log.
  */
-
-import { durationText } from '#src/config/elapsed-time.ts';
+import { durationText } from '#src/base/elapsed-time.ts';
+import type { CommandOutcome } from '#src/base/ports.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import { withCurrentNames } from '#src/fencing/drivers/attributes.ts';
 import {
@@ -17,7 +17,6 @@ import {
   runTool,
 } from '#src/fencing/drivers/driver.ts';
 import { lastOutput, meaningfulLines } from '#src/fencing/drivers/output.ts';
-import type { CommandOutcome } from '#src/host/ports.ts';
 
 export const programDriver: FenceDriver = { call: runProgram, ask: runProgram, waitsForPower: true };
 

@@ -1,10 +1,9 @@
 /** Runs one call to a BMC within the device's timeout, and keeps or releases its connection and session afterwards. */
-
-import { durationText } from '#src/config/elapsed-time.ts';
+import { durationText } from '#src/base/elapsed-time.ts';
+import { errorMessage, type Millis, waitAtMost } from '#src/base/ports.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import { type AgentPorts, CALLED_OFF, type Failed, failed } from '#src/fencing/drivers/driver.ts';
 import { passwordOf } from '#src/fencing/drivers/password.ts';
-import { errorMessage, type Millis, waitAtMost } from '#src/host/ports.ts';
 import { keep, release, useKept } from './kept.ts';
 import type { Call } from './login.ts';
 import { accountOf, recall } from './memory.ts';

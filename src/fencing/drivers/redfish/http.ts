@@ -1,8 +1,7 @@
 /** Sends single requests to a BMC. Redirects and links are followed only on the same host and port. */
-
+import { parseJson } from '#src/base/json.ts';
+import type { HttpRequest, HttpsConnection, HttpsFailure, Millis } from '#src/base/ports.ts';
 import { type AgentPorts, CALLED_OFF, failed, OUT_OF_TURN } from '#src/fencing/drivers/driver.ts';
-import { parseJson } from '#src/host/json.ts';
-import type { HttpRequest, HttpsConnection, HttpsFailure, Millis } from '#src/host/ports.ts';
 import type { Held, Learned } from './memory.ts';
 import { bmc, CallFailure, invalid, type Reply, showPath, untrusted } from './messages.ts';
 import type { RedfishSettings } from './settings.ts';

@@ -1,5 +1,5 @@
 /** Detects and pings a Redfish service, and queries the identity of its system and the role of its account. */
-
+import { errorMessage, type Millis } from '#src/base/ports.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import { asLibraryReads, readsByLibrary } from '#src/fencing/drivers/attributes.ts';
 import {
@@ -10,7 +10,6 @@ import {
   failed,
 } from '#src/fencing/drivers/driver.ts';
 import { identityOf } from '#src/fencing/drivers/identity.ts';
-import { errorMessage, type Millis } from '#src/host/ports.ts';
 import { withCall } from './call.ts';
 import { get, read, readSystem, serviceRoot } from './discovery.ts';
 import { type Channel, connect, send } from './http.ts';

@@ -1,6 +1,5 @@
 /** Keeps a connection and a session between calls: both while a fence is expected, and the session for the sensors. */
-
-import type { Cancel, Millis } from '#src/host/ports.ts';
+import type { Cancel, Millis } from '#src/base/ports.ts';
 import type { Channel } from './http.ts';
 import { logOut } from './login.ts';
 

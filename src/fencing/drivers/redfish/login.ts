@@ -2,10 +2,9 @@
  * Authenticates requests with Basic or, if the BMC rejects that, with a session. After a wrong password, only sessions
  * are tried, so that each further attempt causes a single failed login.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import { CALLED_OFF } from '#src/fencing/drivers/driver.ts';
 import { type LoginLimit, loginLimit } from '#src/fencing/drivers/login-limit.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { type Channel, connect, localPath, type Request, resolveLink, send } from './http.ts';
 import type { Account, Session } from './memory.ts';
 import { CallFailure, invalid, mustChangePassword, type Reply, refusal, rejectedLogin } from './messages.ts';

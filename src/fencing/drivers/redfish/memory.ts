@@ -1,7 +1,6 @@
 /** Remembers, per daemon, the resources of each BMC and the state of each account. */
-
+import type { Datagrams, HttpsConnection, Millis } from '#src/base/ports.ts';
 import { perDaemon } from '#src/fencing/drivers/per-daemon.ts';
-import type { Datagrams, HttpsConnection, Millis } from '#src/host/ports.ts';
 import type { RedfishSettings } from './settings.ts';
 
 export interface Session {

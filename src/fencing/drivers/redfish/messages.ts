@@ -1,8 +1,7 @@
 /** The error messages of the built-in Redfish driver. They contain no secrets and no unfiltered text from the BMC. */
-
-import { shortened } from '#src/config/safe-text.ts';
+import type { Untrusted } from '#src/base/ports.ts';
+import { shortened } from '#src/base/safe-text.ts';
 import { type Failed, failed } from '#src/fencing/drivers/driver.ts';
-import type { Untrusted } from '#src/host/ports.ts';
 import { messageNames } from './resources.ts';
 import { HTTPS_PORT, type RedfishSettings } from './settings.ts';
 

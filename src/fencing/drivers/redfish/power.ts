@@ -1,7 +1,6 @@
 /** Reads and switches the power of a system. */
-
+import { type Millis, pause } from '#src/base/ports.ts';
 import { type Answer, type Latency, OUT_OF_TURN } from '#src/fencing/drivers/driver.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
 import { asDiscovery, readChassis, readSystem, withSystem } from './discovery.ts';
 import { type Call, sendAuthenticated } from './login.ts';
 import { CallFailure, invalid, type Reply, refusal, showPath } from './messages.ts';

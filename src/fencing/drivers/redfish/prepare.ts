@@ -1,8 +1,7 @@
 /** Connects and logs in before a fence, so that its first reading is early and its command fits into a turn of the race. */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import type { AgentPorts, KeptSessions } from '#src/fencing/drivers/driver.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { withCall } from './call.ts';
 import { connect } from './http.ts';
 import { hold } from './kept.ts';

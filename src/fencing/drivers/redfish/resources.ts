@@ -1,6 +1,5 @@
 /** Extracts values from Redfish responses. Any JSON value is accepted, and no function throws. */
-
-import { oneLine, shortened } from '#src/config/safe-text.ts';
+import { oneLine, shortened } from '#src/base/safe-text.ts';
 import type { SensorFault } from '#src/fencing/drivers/driver.ts';
 
 export function field(value: unknown, ...names: readonly string[]): unknown {

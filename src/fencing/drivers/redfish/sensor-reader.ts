@@ -2,7 +2,7 @@
  * Polls the sensors of a chassis. One session stays open between readings, because some BMCs log every request with Basic
  * as a login. Any other call to the BMC interrupts a reading.
  */
-
+import type { Millis } from '#src/base/ports.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import {
   type AgentPorts,
@@ -11,7 +11,6 @@ import {
   type SensorReader,
 } from '#src/fencing/drivers/driver.ts';
 import { LONG_PAUSE, sensorPauses } from '#src/fencing/drivers/sensor-pauses.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { withCall } from './call.ts';
 import { readChassis, read as readResource, readSystem } from './discovery.ts';
 import { prune } from './kept.ts';

@@ -1,6 +1,6 @@
 /** Parses the settings of the built-in Redfish driver, which accepts the attribute names of fence_redfish. */
-
-import { canonicalIp } from '#src/config/addresses/address.ts';
+import { canonicalIp } from '#src/base/address.ts';
+import type { CertificateTrust, HttpsTarget, Millis } from '#src/base/ports.ts';
 import {
   type AttributeReader,
   flag,
@@ -9,7 +9,6 @@ import {
   parseSettings,
   whole,
 } from '#src/fencing/drivers/settings.ts';
-import type { CertificateTrust, HttpsTarget, Millis } from '#src/host/ports.ts';
 
 export const REDFISH_AGENT = 'fence_redfish_builtin';
 export const HTTPS_PORT = 443;

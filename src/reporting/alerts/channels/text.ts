@@ -1,7 +1,6 @@
 /** The subject and the body of an alert, as plain text. A user's text never contains a line break or a control character. */
-
-import { CUT, oneLine } from '#src/config/safe-text.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
+import { CUT, oneLine } from '#src/base/safe-text.ts';
 import type { Alert } from '#src/reporting/alerts/alert.ts';
 
 const LONGEST_SUBJECT = 200;

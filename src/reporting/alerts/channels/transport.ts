@@ -1,8 +1,7 @@
 /** Runs a program or sends an HTTP request once, for both `<alert>` and `<notify>`, and explains a failure. */
-
-import { escapeControls, oneLine } from '#src/config/safe-text.ts';
-import type { CommandOutcome, Commands, Millis, PostOutcome, Webhooks } from '#src/host/ports.ts';
-import { USUAL_PATH } from '#src/host/usual-path.ts';
+import type { CommandOutcome, Commands, Millis, PostOutcome, Webhooks } from '#src/base/ports.ts';
+import { escapeControls, oneLine } from '#src/base/safe-text.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
 import type { DeliveryFailure } from '#src/reporting/alerts/alert.ts';
 
 export interface ChannelPorts {

@@ -1,6 +1,6 @@
 /** Checks a converted cluster against the mandatory constraints of its CIB. It shares only the XML parser with the importer. */
-import type { Remark } from '#src/config/import/findings.ts';
-import { type Element, idOf, parseCib } from '#src/config/import/pacemaker/document.ts';
+import type { Remark } from '#src/admin/import/findings.ts';
+import { type Element, idOf, parseCib } from '#src/admin/import/pacemaker/document.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 

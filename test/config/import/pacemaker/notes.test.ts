@@ -1,6 +1,6 @@
 /** The import reports what it does not convert, and nothing else. */
 import { expect, test } from 'vitest';
-import { noteLines } from '#src/config/import/note-text.ts';
+import { noteLines } from '#src/admin/import/note-text.ts';
 import { imported, notesOf } from '../samples.ts';
 import { cib, importCib, pairs, primitive } from './samples.ts';
 

@@ -1,5 +1,5 @@
 /** Builds small CIBs, and imports them with the addresses and BMCs that an administrator would supply. */
-import { importPacemaker } from '#src/config/import/pacemaker/import.ts';
+import { importPacemaker } from '#src/admin/import/pacemaker/import.ts';
 
 export function pairs(tag: string, id: string, values: Readonly<Record<string, string>>): string {
   const all = Object.entries(values).map(

@@ -1,7 +1,7 @@
 /** An imported cluster gets the settings of `picket init`, as far as they keep its behavior. */
 import { expect, test } from 'vitest';
-import { clusterText } from '#src/apps/setup/cluster-text.ts';
-import { descendants, parseTree } from '#src/config/xml/tree.ts';
+import { clusterText } from '#src/admin/setup/cluster-text.ts';
+import { descendants, parseTree } from '#src/base/xml/tree.ts';
 import { readSettings } from '#src/fencing/drivers/ipmi/settings.ts';
 import { whatIf } from '#src/sim/whatif/question.ts';
 import { imported, notesOf, problemsOf } from '../samples.ts';

@@ -1,12 +1,12 @@
 /** The use and lifetime of sessions that are opened while a node is late. */
 import { expect, onTestFinished, test, vi } from 'vitest';
+import type { Clock } from '#src/base/ports.ts';
 import { createDeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { AgentAction } from '#src/fencing/drivers/driver.ts';
 import { readBmcWatchdog } from '#src/fencing/drivers/ipmi/index.ts';
 import { keepSessions } from '#src/fencing/drivers/ipmi/obtain.ts';
-import type { Clock } from '#src/host/ports.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { BMC_PASSWORD } from '#test/fencing/support/bmc.ts';
 import { smallBmc } from '#test/fencing/support/small-bmc.ts';

@@ -1,10 +1,10 @@
 /** Sensor readings, and their use of BMC sessions. The clock only advances when a test moves it. */
 import { expect, onTestFinished, test } from 'vitest';
+import type { Clock } from '#src/base/ports.ts';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import { faultOf, parseRecord } from '#src/fencing/drivers/ipmi/lan/sensors.ts';
 import { keepSessions } from '#src/fencing/drivers/ipmi/obtain.ts';
 import { sensorReader } from '#src/fencing/drivers/ipmi/sensor-reader.ts';
-import type { Clock } from '#src/host/ports.ts';
 import { SERVER, sensorRecord, type TestSensor } from '#test/fencing/support/sdr.ts';
 import { smallBmc } from '#test/fencing/support/small-bmc.ts';
 import { createTap } from '#test/fencing/support/tap.ts';

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { readBmcWatchdog } from '#src/fencing/drivers/ipmi/index.ts';
 import { createCommands } from '#src/host/commands.ts';
-import { createWatchdogs } from '#src/host/watchdog.ts';
+import { createWatchdogs } from '#src/host/watchdog/watchdog.ts';
 import { agentDirectory } from '#test/fencing/support/agents.ts';
 import { smallBmc, type TestBmc } from '#test/fencing/support/small-bmc.ts';
 import { realPorts } from '#test/fencing/support/world.ts';

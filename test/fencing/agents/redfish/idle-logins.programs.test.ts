@@ -4,13 +4,13 @@
  */
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import type { Clock, Millis } from '#src/base/ports.ts';
 import { createDeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
 import { createSensorWatch } from '#src/cluster/health/hardware-sensors.ts';
 import type { ClusterConfig, FenceDevice } from '#src/config/model.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { outagesOf } from '#src/fencing/agents/outages.ts';
 import { driverOf } from '#src/fencing/drivers/select.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { CONTROLLER_PASSWORD, CONTROLLER_USER } from '#test/fencing/support/management.ts';
 import type { Quirks } from '#test/fencing/support/redfish/quirks.ts';

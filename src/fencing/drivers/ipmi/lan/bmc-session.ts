@@ -2,7 +2,7 @@
  * An open session with a BMC, with one request at a time. A response is accepted only if it is authenticated for this
  * session, is newer than all earlier responses, and matches the command and number of the request.
  */
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { closeSession } from './commands.ts';
 import type { Link, Wait } from './link.ts';
 import { decodeResponse, encodeRequest, REQUEST_NUMBERS, type Request, type Response } from './message.ts';

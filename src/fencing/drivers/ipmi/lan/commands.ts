@@ -1,6 +1,6 @@
 /** The IPMI commands that Picket sends, and parsers for their responses (IPMI 2.0, chapters 22, 27 and 28). */
+import type { Millis } from '#src/base/ports.ts';
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { type Request, type Response, uint32 } from './message.ts';
 
 const CHASSIS = 0x00;

@@ -2,7 +2,7 @@
  * A UDP socket to one BMC. Requests are repeated until a response arrives, because datagrams can be lost. Every copy
  * delays a slow BMC further, so the intervals and timeouts grow with the measured response time.
  */
-import type { Address, Cancel, Clock, Datagrams, Millis } from '#src/host/ports.ts';
+import type { Address, Cancel, Clock, Datagrams, Millis } from '#src/base/ports.ts';
 
 /** The timeout for a response. */
 export interface Wait {

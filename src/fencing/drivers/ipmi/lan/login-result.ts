@@ -1,5 +1,5 @@
 /** The parameters and outcomes of a BMC login. */
-import type { Random } from '#src/host/ports.ts';
+import type { Random } from '#src/base/ports.ts';
 import type { Refusal } from '../messages.ts';
 import type { IpmiSettings } from '../settings.ts';
 import type { BmcSession } from './bmc-session.ts';

@@ -1,7 +1,6 @@
 /** Logs in to a BMC, from opening a socket to raising the session to the configured privilege. */
-
+import { type Address, type Host, HostError, type Millis } from '#src/base/ports.ts';
 import { CALLED_OFF, type Failed } from '#src/fencing/drivers/driver.ts';
-import { type Address, type Host, HostError, type Millis } from '#src/host/ports.ts';
 import type { Learned } from '../memory.ts';
 import type { IpmiSettings } from '../settings.ts';
 import { APP, LEVELS, setSessionPrivilege, THIS_CHANNEL, USER_LEVEL } from './commands.ts';

@@ -1,6 +1,6 @@
 /** IPMI 2.0 datagrams, which are plain during the handshake and then signed and encrypted (13.6, 13.28, 13.29). */
 import { createCipheriv, createDecipheriv, createHmac } from 'node:crypto';
-import type { Random } from '#src/host/ports.ts';
+import type { Random } from '#src/base/ports.ts';
 import { uint32 } from './message.ts';
 import { type Framing, isRmcp, RMCP_HEADER, sameBytes } from './rmcp.ts';
 

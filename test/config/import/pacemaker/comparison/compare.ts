@@ -2,11 +2,11 @@
  * Compares an imported cluster with its original. Whatever runs under Pacemaker after an incident must also run under
  * Picket, without an additional restart, unless a note of the import names the difference.
  */
-import type { Remark } from '#src/config/import/findings.ts';
-import { idOf, parseCib } from '#src/config/import/pacemaker/document.ts';
+import type { Remark } from '#src/admin/import/findings.ts';
+import { idOf, parseCib } from '#src/admin/import/pacemaker/document.ts';
+import { descendants } from '#src/base/xml/tree.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import { descendants } from '#src/config/xml/tree.ts';
 import { locate } from '../constraints.ts';
 import { describeIncident, type Incident, type Outcome } from './outcome.ts';
 import { type Pacemaker, startPacemaker } from './pacemaker.ts';

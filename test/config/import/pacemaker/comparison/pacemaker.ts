@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { idOf } from '#src/config/import/pacemaker/document.ts';
-import { descendants, find, parseTree, renderTree, type XmlNode } from '#src/config/xml/tree.ts';
+import { idOf } from '#src/admin/import/pacemaker/document.ts';
+import { descendants, find, parseTree, renderTree, type XmlNode } from '#src/base/xml/tree.ts';
 import { valueIn } from '../constraints.ts';
 import type { Incident, Outcome } from './outcome.ts';
 

@@ -1,6 +1,6 @@
 /** Runs an imported cluster.xml in Picket's simulator, and reports the outcome by the IDs of the original primitives. */
+import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
 import type { SimHost } from '#src/sim/host.ts';
 import { createSimulatedCluster, type SimulatedCluster } from '#src/sim/whatif/cluster.ts';

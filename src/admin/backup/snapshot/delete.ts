@@ -1,0 +1,93 @@
+/** `picket guest snapshot --delete`: deletes the set of disks that the guest does not use. */
+import { type Disk, hasTag, isIncomplete, OWNED } from '#src/admin/storage/designs/design.ts';
+import { deletion, deletionWarning } from '#src/admin/storage/disk-remove.ts';
+import {
+  type Inventory,
+  requireAllPools,
+  requireUnused,
+  takeInventory,
+} from '#src/admin/storage/inventory.ts';
+import { type Cluster, fail, namesOf } from '#src/admin/storage/node.ts';
+import { type Plan, type Step, success } from '#src/admin/storage/plan.ts';
+import { diskId, type SnapshotRecord, storeSnapshot } from '#src/admin/storage/snapshot-record.ts';
+import { listed } from '#src/conditions/format.ts';
+import { idleService, idleSteps } from './idle-service.ts';
+import { currentRecord, disksOf, findGuest, recordSteps, requireNotHeld, snapshotTag } from './sets.ts';
+
+export function deletableDisks(
+  inventory: Inventory,
+  guest: string,
+  { state, inactive }: SnapshotRecord,
+): readonly Disk[] {
+  return disksOf(inventory, inactive).filter((disk) =>
+    hasTag(disk, state === 'ready' ? OWNED : snapshotTag(guest)),
+  );
+}
+
+/** Throws if anything but the snapshot uses the disk. */
+export function requireIdle(inventory: Inventory, guest: string, disk: Disk): void {
+  const service = idleService(guest);
+  requireUnused({ ...inventory, snapshots: inventory.snapshots.filter((one) => one.guest !== guest) }, disk, {
+    service,
+  });
+  if (disk.openOn !== undefined && !isIncomplete(disk))
+    fail(
+      `disk ${disk.name} is in use on ${disk.openOn}. Stop using it${disk.design === 'drbd' ? `, and run: picket disable ${service}` : ''}`,
+    );
+}
+
+export async function planSnapshotDelete(cluster: Cluster, name: string, keepDisks = false): Promise<Plan> {
+  const inventory = await takeInventory(cluster);
+  const present = await findGuest(inventory, name);
+  requireNotHeld(present);
+  const record = currentRecord(inventory, name, present);
+  if (record === undefined && present === undefined) fail(`there is no guest ${name}; see picket guest list`);
+  if (record === undefined)
+    return { steps: idleSteps(inventory, name, []), result: success(`${name} has no snapshot`) };
+  const { state, isReverted, inactive, time } = record;
+  if (!keepDisks && disksOf(inventory, inactive).length < inactive.disks.length) requireAllPools(inventory);
+  const doomed = keepDisks ? [] : deletableDisks(inventory, name, record);
+  const deletions: Step[] = [];
+  for (const disk of doomed) {
+    requireIdle(inventory, name, disk);
+    deletions.push(...(await deletion(disk)));
+  }
+  const kept =
+    state === 'ready'
+      ? inactive.disks.map(({ id }) => id).filter((id) => !doomed.map(diskId).includes(id))
+      : [];
+  const tag = snapshotTag(name);
+  return {
+    steps: [
+      ...doomed
+        .filter((disk) => !hasTag(disk, tag))
+        .map((disk) => ({
+          text: `Tag the disk ${disk.name} as a part of the snapshot`,
+          run: () => disk.setTag(tag, true),
+        })),
+      ...(doomed.length === 0
+        ? []
+        : recordSteps(inventory, name, { ...record, state: 'deleting' }, 'Mark the snapshot as unusable')),
+      ...idleSteps(inventory, name, []),
+      ...deletions,
+      {
+        text: 'Remove the saved definition and firmware state',
+        run: () => storeSnapshot(inventory, name, undefined),
+      },
+    ],
+    warnings: [
+      ...doomed.map(deletionWarning),
+      ...(inactive.wasUsed && doomed.length > 0
+        ? [
+            `The ${doomed.length === 1 ? 'disk' : 'disks'} ${namesOf(doomed)} ${doomed.length === 1 ? 'has' : 'have'} the only copy of what the guest ${name} wrote ${isReverted ? `between ${time} and its revert` : 'while it was reverted'}.`,
+          ]
+        : []),
+    ],
+    ...(doomed.length > 0 && { destroys: name }),
+    result: () => ({
+      ok: true,
+      message: `${name} keeps its present disks, and no longer has a snapshot${kept.length === 0 ? '' : `. These unused disks remain: ${listed(kept)}`}`,
+      deletedDisks: doomed.map((disk) => disk.name),
+    }),
+  };
+}

@@ -1,0 +1,28 @@
+/** Creates a condition of the kind `state`. */
+import type { ReadinessCause } from '#src/api/types/readiness.ts';
+import { STATES, type StateCode } from '#src/conditions/states.ts';
+import type { Step } from '#src/conditions/step.ts';
+import type { Condition, Facts } from '#src/conditions/types.ts';
+
+export interface State extends Condition {
+  /** The reasons for `failover.not-ready` that no other condition reports. The status JSON omits them. */
+  readonly causes?: readonly ReadinessCause[];
+}
+
+export function state(
+  code: StateCode,
+  text: string,
+  facts: Facts & Pick<State, 'summary' | 'causes'>,
+  steps: readonly Step[] = [],
+): State {
+  const [level, area] = STATES[code];
+  return {
+    code,
+    kind: 'state',
+    severity: level === 'critical' ? 'error' : level,
+    area,
+    ...facts,
+    text,
+    steps,
+  };
+}

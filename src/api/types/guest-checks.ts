@@ -1,0 +1,190 @@
+/**
+ * Members' replies about guests, and the report built from them. They are sent as JSON, so fields may only be added.
+ */
+import type { Step } from '#src/conditions/step.ts';
+
+/** A guest in a host's libvirt. */
+export interface HostGuest {
+  readonly name: string;
+  readonly uuid: string;
+  readonly state: 'running' | 'paused' | 'off' | 'other';
+  /** Whether libvirt starts the guest automatically at boot. */
+  readonly autostart: boolean;
+  /** Whether the guest disappears from libvirt when it stops. */
+  readonly transient: boolean;
+  /** The persistent definition without secrets, or the live definition of a transient guest. */
+  readonly definition: string;
+  /** The `<cpu>` element of the running guest; empty if the guest is off. */
+  readonly runningCpu: string;
+}
+
+/** A member's reply to `guests-here`. */
+export interface HostGuests {
+  /** Why libvirt could not be queried; empty on success. */
+  readonly problem: string;
+  readonly guests: readonly HostGuest[];
+  /** Findings about the host itself. Absent if the node does not check for them. */
+  readonly host?: readonly GuestFinding[];
+}
+
+/** Argument of `guests-fit-here`. */
+export interface FitQuestion {
+  readonly guests: readonly {
+    readonly definition: string;
+    /** See HostGuest. Only older versions read it. */
+    readonly runningCpu: string;
+    /** The value of `ignore_cpu_features`. Absent from older versions. */
+    readonly ignoredFeatures?: readonly string[];
+    /** DRBD resources that must back the guest's disks. */
+    readonly drbd: readonly string[];
+    /** See KeptGuest. Absent from older versions. */
+    readonly volumes?: readonly string[];
+    /** What a planned cluster.xml provides (see Provided). The result is then not published. */
+    readonly planned?:
+      | 'anything'
+      | (Record<'volumes' | 'directories', readonly string[]> & { addresses?: readonly string[] });
+    /** The nodes and their libvirt URIs for migration. Older versions neither send nor test `fallbacks`. */
+    readonly peers: readonly {
+      readonly node: string;
+      readonly uri: string;
+      readonly fallbacks?: readonly string[];
+      /** The destination of the memory stream for each URI; empty if there is none. */
+      readonly streams?: readonly string[];
+    }[];
+  }[];
+}
+
+/** A member's reply to `guests-fit-here`. */
+export interface HostFits {
+  readonly guests: readonly GuestFit[];
+}
+
+export interface GuestFit {
+  readonly name: string;
+  readonly findings: readonly GuestFinding[];
+  readonly disks: readonly HostDisk[];
+  /** The host's CPU as guests would see it: model and vendor. */
+  readonly cpu: string;
+  /** The CPU features of the host, and those that the guest gets there, separated by spaces. Absent if unknown. */
+  readonly features?: { readonly host: string; readonly guest: string };
+  readonly peers: readonly PeerReach[];
+  /** The node checks this guest continuously, and its errors are those in the status. Absent from older versions. */
+  readonly isPublished?: boolean;
+  /** The result of the trial start, unless it is a finding. Absent where the guest runs, and from older daemons. */
+  readonly trial?: string;
+  /** The parts of the guest that neither the trial nor a direct check covers. They are not findings. */
+  readonly omitted?: readonly string[];
+}
+
+/** The result of connecting to libvirt on another node. */
+export interface PeerReach {
+  readonly node: string;
+  readonly uri: string;
+  /** Why the connection failed; empty if it succeeded. */
+  readonly why: string;
+  /** Absent in replies from older daemons. */
+  readonly timedOut?: boolean;
+  /** The host whose key ssh has refused, because it has changed. */
+  readonly changedKey?: string;
+  /** The connection works, but the ports of the memory stream are blocked. */
+  readonly blocked?: Readonly<Record<'cause' | 'fix', string>>;
+}
+
+/** A guest's disk as seen on one host. */
+export interface HostDisk {
+  readonly target: string;
+  readonly source: string;
+  /** Compared between hosts, which may run different versions, so its format is frozen. Empty if unknown. */
+  readonly identity: string;
+  /** Size in bytes; 0 if unknown. */
+  readonly size: number;
+  /** For an image on a shared file system, its inode number and the time of its last write. */
+  readonly version?: string;
+  /** The disk is on an NFSv3 mount whose locks are kept by the server. */
+  readonly hasNfs3Locks?: boolean;
+  /** The host has compared the disk with the cluster's record, which overrules a comparison of `identity`. */
+  readonly isJudged?: boolean;
+}
+
+/** A reason why a guest cannot start on a host or migrate to it. */
+export interface GuestFinding {
+  readonly severity: 'error' | 'warning';
+  /** The operation that is prevented. `start` also prevents migration. */
+  readonly stops: 'start' | 'migration';
+  readonly text: string;
+  /** The suggested remedy. */
+  readonly fix: string;
+  /** The guest would destroy data, so `--force` does not override the finding. */
+  readonly unsafe?: boolean;
+  /** The check gave no result, so the guest is neither fit nor unfit. */
+  readonly unknown?: boolean;
+  /** The finding does not affect the host on which the guest runs. */
+  readonly takeoverOnly?: boolean;
+  /** The commands to show instead of `fix`, if any. Set on findings about the host, except by older daemons. */
+  readonly steps?: readonly Step[];
+}
+
+export function error(text: string, fix: string, stops: GuestFinding['stops'] = 'start'): GuestFinding {
+  return { severity: 'error', stops, text, fix };
+}
+
+export function warning(stops: GuestFinding['stops'], text: string, fix: string): GuestFinding {
+  return { severity: 'warning', stops, text, fix };
+}
+
+export function asWarning(finding: GuestFinding): GuestFinding {
+  return { ...finding, severity: 'warning' };
+}
+
+/** Compares the UUID of a host's own guest with that of the guest that it would have to define. */
+export function nameConflicts(own: string | undefined, wanted: string | undefined): readonly GuestFinding[] {
+  if (!own || !wanted || own === wanted) return [];
+  const text = `a different guest on that node has the same name (UUID ${own} instead of ${wanted})`;
+  return [error(text, 'rename one of them with virsh domrename, or remove it with virsh undefine')];
+}
+
+export function unverified(what: string, why: string): GuestFinding {
+  const fix = 'correct the cause on this host, then repeat the check with picket doctor';
+  return { ...warning('start', `cannot check ${what}: ${why}`, fix), unknown: true };
+}
+
+/** Returns the reason if the node could not check the guest at all. `starts` is then false, but proves nothing. */
+export function whyUnchecked({ findings }: GuestNode): string | undefined {
+  return findings.find(({ severity, unknown }) => unknown && severity === 'error')?.text;
+}
+
+/** A guest of the cluster. */
+export interface GuestReport {
+  readonly name: string;
+  readonly uuid: string;
+  /** The service that contains the guest; null if Picket does not manage it. */
+  readonly service: string | null;
+  /** Nodes on which the guest is defined. */
+  readonly on: readonly {
+    readonly node: string;
+    readonly state: HostGuest['state'];
+    readonly autostart: boolean;
+  }[];
+  readonly nodes: readonly GuestNode[];
+  /** Findings that apply to every node. */
+  readonly findings: readonly GuestFinding[];
+  /** The guest is managed, but nothing would detect that it hangs. */
+  readonly unwatched?: boolean;
+  /** A disk is on NFSv4, so a failover waits for the lease of the failed host. */
+  readonly waitsForLease?: boolean;
+  /** These two remain in the API, but are no longer reported. */
+  readonly staysWithoutUplink?: boolean;
+  readonly noPeriodicTrial?: boolean;
+}
+
+export interface GuestNode {
+  readonly node: string;
+  /** Whether the guest can start on the node. */
+  readonly starts: boolean;
+  /** Whether the guest can also migrate live to the node, as far as the checks can determine. */
+  readonly migrates: boolean;
+  /** See GuestFit. */
+  readonly trial?: string;
+  readonly omitted?: readonly string[];
+  readonly findings: readonly GuestFinding[];
+}
