@@ -1,5 +1,6 @@
 /** Provides the fence machine with actors, which call the agents, and actions, which report progress. */
 import { type Actor, createActor, fromPromise, type PromiseActorLogic } from 'xstate';
+import type { Cancel, Clock } from '#src/base/ports.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
 import type { FenceMethod } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
@@ -11,7 +12,6 @@ import type { FenceProgress, FenceRequest, HelpAnswer } from '#src/fencing/fence
 import { type MethodPlan, planMethod, type UnusableMethod } from '#src/fencing/plan.ts';
 import { powerOn } from '#src/fencing/power-on.ts';
 import { type AttemptPorts, signOfLife } from '#src/fencing/readings.ts';
-import { machineClock } from './machine-clock.ts';
 
 export interface Equipment {
   readonly request: FenceRequest;
@@ -222,5 +222,19 @@ function attemptFailed(context: FenceContext, retryAt: Millis | null): FenceProg
     ...(context.failure?.notPassword && { notPassword: true }),
     round: context.round,
     retryAt,
+  };
+}
+
+/**
+ * The injected clock for xstate's actors. xstate's `clock` option requires these names. Both use the given clock, not
+ * the timers of Node.js.
+ */
+export function machineClock(clock: Clock): {
+  readonly setTimeout: (fn: () => void, delay: Millis) => Cancel;
+  readonly clearTimeout: (cancel: Cancel | undefined) => void;
+} {
+  return {
+    setTimeout: (fn, delay) => clock.after(delay, fn),
+    clearTimeout: (cancel) => cancel?.(),
   };
 }

@@ -1,6 +1,17 @@
 /** Runs the daemon on a simulated host. This mirrors src/apps/daemon/run.ts with simulated ports. */
+import { createDrbdAgent } from '#src/agents/drbd/drbd.ts';
+import { createRegistry } from '#src/agents/registry.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import type { Files, LocalBmc, Log, Millis, Watchdogs } from '#src/base/ports.ts';
+import type {
+  Commands,
+  Files,
+  LocalBmc,
+  Log,
+  Millis,
+  PostOutcome,
+  Watchdogs,
+  Webhooks,
+} from '#src/base/ports.ts';
 import { isSecretName } from '#src/base/secrets/secret-parts.ts';
 import { createConfigStore } from '#src/cluster/base/config-store.ts';
 import type {
@@ -15,7 +26,7 @@ import { watchStateDisk } from '#src/cluster/health/state-disk.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { EventScope } from '#src/conditions/events/catalog.ts';
-import type { AgentRegistry } from '#src/config/agent.ts';
+import type { Agent, AgentRegistry } from '#src/config/agent.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { secretsAmong } from '#src/config/secrets/redactor.ts';
@@ -28,14 +39,15 @@ import { createLedgerStore, type DurableState } from '#src/membership/ledger-sto
 import { checksum } from '#src/wire/checksum.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { VERSION } from '#src/wire/version.ts';
-import { simulatedAgents } from './agents.ts';
 import type { Bridges } from './bridges.ts';
 import { createClock, type Timeline } from './clock.ts';
 import { createDatagrams, type Wires } from './datagrams.ts';
 import type { Disk } from './disk.ts';
 import { createFiles } from './files.ts';
+import { guestAgent } from './guest-agent.ts';
 import type { Life } from './life.ts';
 import type { LockWorld } from './lock-manager.ts';
+import { MOUNT_PROGRAM } from './lock-manager.ts';
 import type { MemoryWorld } from './memory.ts';
 import { type Network, PORT } from './network.ts';
 import { type InspectedHost, SimulatedNode } from './node.ts';
@@ -45,9 +57,20 @@ import { createDice, type Dice } from './random.ts';
 import { simulatedRequirements } from './requirements.ts';
 import { withRecordCheck } from './rules/record-invariants.ts';
 import type { SharedSealers } from './sealers.ts';
+import { change, simAgent } from './services.ts';
 import { createSessions, type SessionWorld } from './sessions.ts';
-import { createWebhooks, HTTP_PROGRAM } from './webhooks.ts';
 import type { SimWitness } from './witness.ts';
+
+export const HTTP_PROGRAM = 'http';
+
+const fileSystemAgent: Agent = {
+  ...simAgent,
+  type: 'simfs',
+  summary: 'a simulated cluster file system',
+  start: (operation) => change(operation, 'start', undefined, MOUNT_PROGRAM),
+  stop: (operation) => change(operation, 'stop', undefined, MOUNT_PROGRAM),
+  hasLockspace: () => true,
+};
 
 /** The parts of the simulated world that a host passes on to its daemon. */
 export interface WorldParts {
@@ -279,4 +302,20 @@ function made(config: ClusterConfig, text: string): Configuration {
   const attributes = config.services.flatMap((service) => startOrder(service).map((one) => one.attributes));
   const secrets = attributes.flatMap((each) => secretsAmong(each, isSecretName));
   return { config, text, digest: checksum(text), secrets };
+}
+
+/** The resource agents of simulated daemons: the real DRBD agent and the `sim*` types. */
+export function simulatedAgents(): AgentRegistry {
+  return createRegistry([simAgent, guestAgent, fileSystemAgent, createDrbdAgent()]);
+}
+
+/** The HTTP requests of a simulated host. A program represents the servers, and exits with 0 if it accepts a request. */
+function createWebhooks(commands: Commands): Webhooks {
+  async function request(url: string, input: string, timeout: Millis): Promise<PostOutcome> {
+    const outcome = await commands.run({ file: HTTP_PROGRAM, args: [url], env: {}, input, timeout });
+    return outcome.kind === 'exited' && outcome.code === 0
+      ? { kind: 'answered', status: 200 }
+      : { kind: 'failed', reason: 'no route to host' };
+  }
+  return { post: request, get: (url, timeout) => request(url, '', timeout) };
 }

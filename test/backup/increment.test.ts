@@ -1,7 +1,7 @@
 /** The decisions for a full backup that the tests with real QEMU do not reach. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { planIncrement } from '#src/admin/backup/capture/increment.ts';
+import { planIncrement } from '#src/admin/backup/capture/capture.ts';
 import { isFullDue } from '#src/admin/backup/directory/parent.ts';
 import { parseManifest } from '#src/admin/backup/manifest.ts';
 import type { Export } from '#src/admin/backup/source/protocol.ts';

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { gatherTarget, type TargetOptions } from '#src/apps/cli/notify/gather-target.ts';
 import type { Asker } from '#src/apps/cli/setup/ask.ts';
-import { gatherAlertMail } from '#src/apps/cli/setup/gather-alerts.ts';
+import { gatherAlertMail } from '#src/apps/cli/setup/gather.ts';
 import { dialog } from './dialog.ts';
 
 function gather([kind, ...destinations]: readonly string[], options: TargetOptions = {}, asker?: Asker) {

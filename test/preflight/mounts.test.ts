@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { error } from '#src/api/types/guest-checks.ts';
 import type { AskPorts } from '#src/preflight/ask-host.ts';
-import { withMissingMounts } from '#src/preflight/guests/mount-check.ts';
+import { withMissingMounts } from '#src/preflight/guests/fit-check.ts';
 import { missingMounts } from '#src/preflight/mounts.ts';
 
 const FSTAB = `/dev/sda1 / ext4 defaults 0 1

@@ -1,7 +1,7 @@
 /** The drives and the cloud-init data of a new guest. test/integration/guest-commands runs the real virt-install. */
 import { describe, expect, test } from 'vitest';
 import { freeTarget } from '#src/admin/storage/guest-drives.ts';
-import { parsePublicKeys } from '#src/admin/storage/guest-ssh-keys.ts';
+import { parsePublicKeys } from '#src/admin/storage/guest-seed.ts';
 import { plainText } from '#src/base/text-file.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { CDROMS, diskCreate, guestCreate, guestRemove, IMAGE } from './commands.ts';

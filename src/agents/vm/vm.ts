@@ -1,8 +1,11 @@
 /** The `vm` type: a libvirt guest, controlled with virsh. */
+import { agentEnvironment } from '#src/agents/environment.ts';
 import { catchHostError, failed } from '#src/agents/outcome-messages.ts';
 import type { Cancel } from '#src/base/ports.ts';
 import type { Agent, GuestAction, Operation, OperationResult } from '#src/config/agent.ts';
+import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { createEventListener, type EventListener, type Listener } from '#src/libvirt/event-listener.ts';
+import { mountOf } from '#src/libvirt/image-locks.ts';
 import { isAbsent, isOff } from '#src/libvirt/refusal.ts';
 import { announceGuest } from './announce.ts';
 import { reviewGuest, VM_ATTRIBUTES } from './attributes.ts';
@@ -12,7 +15,6 @@ import { kindOf } from './domain-state.ts';
 import { createFullDisks, hasIoError } from './full-disk.ts';
 import { connectionOf, type Observation, openGuest } from './guest.ts';
 import { dismissGuard, removeHandoverNote } from './handover-note.ts';
-import { leasedDisk } from './leased-disk.ts';
 import { createLiveness } from './liveness.ts';
 import { migrateGuest, migrationTimeout } from './migrate.ts';
 import { monitorGuest } from './monitor.ts';
@@ -154,4 +156,18 @@ function createGuestWatch(listeners: Map<string, EventListener>): WatchGuest {
       leave = undefined;
     };
   };
+}
+
+/** Finds a disk of a guest that is on NFSv4. See Agent.leasedDisk. */
+export async function leasedDisk(operation: Operation): Promise<string | undefined> {
+  const guest = await openGuest(operation);
+  const defined = await guest.call(['dumpxml', '--inactive', guest.name]);
+  const disks = defined.kind === 'done' ? (parseDomain(defined.stdout)?.disks ?? []) : [];
+  for (const { source } of disks.filter(({ kind, readonly }) => kind === 'file' && !readonly)) {
+    // Even a stat of a delegated file can block, so the directory is inspected.
+    const directory = source.slice(0, source.lastIndexOf('/') + 1);
+    const mount = await mountOf(operation.ports.commands, directory, agentEnvironment(operation));
+    if (mount?.type === 'nfs4') return source;
+  }
+  return undefined;
 }

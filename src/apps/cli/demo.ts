@@ -3,10 +3,16 @@
  * takes over, and the services move back when the node rejoins. The daemons, heartbeats and fencing are real, but the
  * nodes are process groups instead of machines.
  */
+import { spawn } from 'node:child_process';
+import { closeSync, mkdirSync, openSync } from 'node:fs';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { createControlClient } from '#src/api/client.ts';
-import { type Clock, errorMessage, pause } from '#src/base/ports.ts';
+import { askForLink, webPlaces } from '#src/api/web-links.ts';
+import { user } from '#src/apps/cli/shared/user.ts';
+import { type Clock, errorMessage, type Millis, pause } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
+import { commandFile } from '#src/host/installation.ts';
 import { createRandom } from '#src/host/random.ts';
 import { type Cluster, prepareCluster } from './demo/cluster.ts';
 import { DEMO_CLUSTER, NODES, SERVICES } from './demo/demo-cluster.ts';
@@ -23,9 +29,12 @@ import type { LocalNode } from './demo/node.ts';
 import { type Observer, observe } from './demo/observer.ts';
 import { outcome, poweredOn, startOn } from './demo/outcome.ts';
 import { createDemoPrinter, type DemoPrinter } from './demo/printer.ts';
-import { startWebPage } from './demo/web.ts';
 import { CliError } from './shared/run.ts';
 import { palette, print, width } from './shared/terminal.ts';
+
+const VALID_MS: Millis = 12 * 3_600_000;
+const START_MS: Millis = 30_000;
+const POLL_MS: Millis = 100;
 
 interface DemoOptions {
   /** Leave the cluster running after the scenario, until Ctrl-C. */
@@ -167,4 +176,24 @@ async function closeAct({ clock, observer, printer }: Stage): Promise<void> {
   if (process.stdout.isTTY) await pause(clock, READING_MS, observer.closed);
   // Nothing may be started once the cleanup has begun.
   if (observer.closed.aborted) throw new Error(String(observer.closed.reason));
+}
+
+/** Starts the web page of a demo node. Returns a link that allows commands, or undefined if picket-web did not start. */
+async function startWebPage(directory: string, node: LocalNode, clock: Clock): Promise<string | undefined> {
+  // With a log in its own directory, the process survives the node's power loss, and the demo's cleanup still finds it.
+  mkdirSync(join(directory, 'web'));
+  const log = openSync(join(directory, 'web', 'log'), 'a');
+  const web = spawn(commandFile('picket-web'), ['--socket', node.socket], {
+    detached: true,
+    stdio: ['ignore', log, log],
+  });
+  web.on('error', () => {}).unref();
+  closeSync(log);
+  const request = { right: 'command', length: VALID_MS, who: user() } as const;
+  for (const end = clock.now() + START_MS; web.exitCode === null && clock.now() < end; ) {
+    const link = await askForLink(webPlaces(node.socket).socket, request);
+    if (link !== undefined) return link.url;
+    await pause(clock, POLL_MS);
+  }
+  return undefined;
 }

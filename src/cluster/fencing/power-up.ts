@@ -12,21 +12,31 @@ import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { isWanted, mayFollowBlackout } from '#src/cluster/ledger/power-intent.ts';
-import { lastFenceFacts, powerOnOf } from '#src/cluster/ledger/records.ts';
+import { awaitsFence, lastFenceFacts, powerOnOf } from '#src/cluster/ledger/records.ts';
 import { shutdownOf, wasPoweringOff } from '#src/cluster/ledger/shutdown-record.ts';
 import { mayBeWaived, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { NodeConfig } from '#src/config/model.ts';
+import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { Liveness, PowerOnResult } from '#src/fencing/fence-types.ts';
 import { powerOnWith } from '#src/fencing/one-round.ts';
 import { type Power, readPower } from '#src/fencing/power-state.ts';
 import { BOOT_TIME, landingTime } from '#src/fencing/power-times.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
-import type { Incarnation, NodeId, View } from '#src/membership/types.ts';
-import { awaitedNodes, type Placing } from './awaited-nodes.ts';
+import type { Incarnation, Ledger, NodeId, View } from '#src/membership/types.ts';
 import { poweredOn } from './messages.ts';
+
+/** The parts of the coordinator that place services. See services/placer.ts. */
+export interface Placing {
+  readonly services: {
+    entry(service: string): { readonly owner: number } | undefined;
+    unplaced(service: string): string | undefined;
+    isPassing(service: string): boolean;
+  };
+  startsBlocked(): string | undefined;
+}
 
 export interface PowerUpDeps extends NodeContext {
   readonly incarnation: Incarnation;
@@ -325,4 +335,23 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
     waits: () => missing().flatMap(waitFor),
     stop,
   };
+}
+
+/**
+ * Finds the nodes that are recorded as down, but without which a service cannot start. Whether such a node could really
+ * run the service is unknown until it has joined and reported its disks and memory.
+ */
+function awaitedNodes(config: ClusterConfig, ledger: Ledger, coordinator: Placing): readonly NodeConfig[] {
+  const down = config.nodes.filter(
+    ({ id }) => ['fenced', 'left'].includes(nodeRecord(ledger, id).standing) && !awaitsFence(ledger, id),
+  );
+  if (down.length === 0 || coordinator.startsBlocked() !== undefined) return [];
+  const { services } = coordinator;
+  const lacksNode = ({ id, only, depend }: ServiceConfig): boolean =>
+    only === undefined &&
+    depend.every((other) => services.entry(other)?.owner !== 0) &&
+    services.unplaced(id) !== undefined &&
+    !services.isPassing(id);
+  const waiting = config.services.filter(lacksNode);
+  return down.filter(({ id }) => waiting.some((service) => mayRunOn(service, config, id)));
 }

@@ -4,7 +4,13 @@
  */
 import { didYouMean, suggestion } from '#src/base/suggest.ts';
 import { installCommand } from '#src/conditions/packages.ts';
-import { type DrbdDefinition, parseDefinitions, valuesOf } from '#src/drbd/definitions.ts';
+import {
+  type DrbdDefinition,
+  hasCopy,
+  parseDefinitions,
+  setOption,
+  valuesOf,
+} from '#src/drbd/definitions.ts';
 import { type AskPorts, ask, askAsRoot, askDistribution, runAsRoot } from '#src/preflight/ask-host.ts';
 import { firstProgram } from '#src/preflight/command-line.ts';
 import { LIST_ADDRESSES, type LinkUses, parseLinkUses } from '#src/preflight/link-use.ts';
@@ -23,10 +29,11 @@ import { hostComplaints, nodesMeant } from './hosts-check.ts';
 import { groupComplaints, lvmComplaints } from './lvm-check.ts';
 import { isFound, readLvmSettings } from './lvm-settings.ts';
 import { networkComplaints } from './network-check.ts';
-import { quorumComplaints } from './quorum-check.ts';
-import { selinuxComplaints } from './selinux-check.ts';
 import { conflictingUnits, MULTIPATH, unitComplaints } from './units-check.ts';
 import type { DrbdUse } from './use.ts';
+
+const HANDLER_TYPE = 'picket_drbd_exec_t';
+const HOME = '/usr/lib/picket';
 
 type DrbdRequirement = Extract<Requirement, { kind: 'drbd' }>;
 /** A resource that Picket promotes. */
@@ -305,4 +312,50 @@ function mergeDuplicates(all: readonly ResourceComplaint[]): readonly ResourceCo
     const message = `${first.complaint.message}; this also applies to ${which}`;
     return [{ ...first, complaint: { ...first.complaint, message } }];
   });
+}
+
+/** Checks that DRBD 9's own quorum survives the loss of a copy. DRBD tests it before it calls the fence-peer handler. */
+function quorumComplaints(definition: DrbdDefinition): readonly Complaint[] {
+  const copies = definition.hosts.filter(hasCopy).length;
+  const setting = (name: string): string => valuesOf(definition, `options/${name}`, 'off')[0] ?? 'off';
+  const required = (name: string): number => votesFor(setting(name), copies);
+  if (required('quorum') === 0) return [];
+  // A diskless node makes up for one missing vote, but only if the number of copies is even.
+  const hasTiebreaker = copies % 2 === 0 && definition.hosts.length > copies;
+  if (hasTiebreaker && required('quorum') === copies) return [];
+  const name = ['quorum', 'quorum-minimum-redundancy'].find((one) => required(one) >= copies);
+  if (name === undefined) return [];
+  return [
+    error(
+      `with ${name} ${setting(name)} and ${copies} copies, DRBD stops writing if one copy is lost, so the service cannot fail over`,
+      setOption(definition, `options/${name}`, `options { ${name} off; }`),
+    ),
+  ];
+}
+
+/** `setting` is `off`, `majority`, `all` or a number. */
+function votesFor(setting: string, copies: number): number {
+  if (setting === 'majority') return Math.floor(copies / 2) + 1;
+  return setting === 'all' ? copies : Number(setting) || 0;
+}
+
+/**
+ * Checks that SELinux allows DRBD to run Picket's handlers. See packaging/selinux/picket.cil. Checks the labels of
+ * `handlers` instead of listing the modules, which is slow and requires root. A file has the label only while the module
+ * is loaded. Never rejects.
+ */
+async function selinuxComplaints(
+  ports: AskPorts,
+  handlers: readonly string[],
+): Promise<readonly Complaint[]> {
+  if (handlers.length === 0 || (await ask(ports, 'getenforce', []))?.trim() !== 'Enforcing') return [];
+  const contexts = await ask(ports, 'stat', ['--dereference', '--format=%C', '--', ...handlers]);
+  const types = (contexts?.trim().split('\n') ?? []).map((context) => context.split(':')[2]);
+  if (types.every((type) => type === HANDLER_TYPE)) return [];
+  return [
+    warning(
+      "SELinux is enforcing and Picket's policy module is not applied to the DRBD handlers, so SELinux may block them and prevent a failover",
+      `semodule -X 200 -i ${HOME}/packaging/selinux/picket.cil && restorecon -R ${HOME}/bin`,
+    ),
+  ];
 }

@@ -15,6 +15,9 @@ import { runScript } from '#src/libvirt/shell.ts';
 import { QUERY_MS, type Virsh } from '#src/libvirt/virsh.ts';
 import { xenMemory } from '#src/libvirt/xl.ts';
 import { isLibvirtState } from '#src/preflight/guests/firmware-state.ts';
+import type { AskPorts } from '../ask-host.ts';
+import { missingMounts } from '../mounts.ts';
+import { inspectPaths } from '../paths.ts';
 import type { Provided } from '../provided.ts';
 import { inspectBackingFiles } from './backing-files.ts';
 import { configuredRoutes } from './connection.ts';
@@ -23,7 +26,6 @@ import { type DisksHere, disksHere, type HostPorts, isOn } from './disk-check.ts
 import { stateFindings } from './host-bound-state.ts';
 import { readOnlyPaths } from './host-obstacles.ts';
 import { type Inspected, inspectResources } from './host-resources.ts';
-import { withMissingMounts } from './mount-check.ts';
 import { HOW_TO_EDIT } from './trial-errors.ts';
 
 export interface StandbyFit extends Pick<DisksHere, 'disks' | 'writable'> {
@@ -280,4 +282,35 @@ async function memoryOfHost({ files }: HostPorts): Promise<number | undefined> {
 
 function mebi(kib: number): number {
   return Math.round(kib / 1024);
+}
+
+/**
+ * Replaces the findings about a guest's files with their common cause, if that is a missing mount. `images` lists the
+ * paths of the disks and their backing files. Never rejects.
+ */
+export async function withMissingMounts(
+  ports: AskPorts,
+  { files, hostPaths }: Pick<DomainDefinition, 'files' | 'hostPaths'>,
+  images: readonly string[],
+  findings: readonly GuestFinding[],
+): Promise<readonly GuestFinding[]> {
+  const isAbout = ({ severity, text }: GuestFinding, path: string): boolean =>
+    severity === 'error' && text.includes(path);
+  const faulty = [...images, ...[...files, ...hostPaths].map(({ path }) => path)].filter((path) =>
+    findings.some((finding) => isAbout(finding, path)),
+  );
+  // A shared directory that is itself the mount point exists without the mount, but is empty.
+  const shared = hostPaths.flatMap(({ what, path }) =>
+    what.startsWith('shared directory') ? `${path.replace(/\/$/, '')}/.` : [],
+  );
+  // Only a path inside the directory triggers its automount.
+  await inspectPaths(ports, shared);
+  const missing = [...(await missingMounts(ports, [...faulty, ...shared]))].filter(
+    ([path, { point }]) => faulty.includes(path) || path === `${point}/.`,
+  );
+  const mounts = new Set(missing.map(([, mount]) => mount));
+  return [
+    ...[...mounts].map(({ message, fix }) => ({ ...error(message, fix.text), steps: fix.steps })),
+    ...findings.filter((finding) => !missing.some(([path]) => isAbout(finding, path))),
+  ];
 }

@@ -2,9 +2,11 @@
 import type { Millis } from '#src/base/ports.ts';
 import type { Problem } from '#src/cluster/base/alert-report.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { wasShutDownWithCluster } from '#src/cluster/ledger/shutdown-record.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import type { NodeId, View } from '#src/membership/types.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
+import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import { TRANSITION_MS } from '#src/views/planned-work.ts';
 import type { Part, PartContext } from '../part.ts';
@@ -12,7 +14,6 @@ import { observed as asProblem, blackout, daemonCrash, OCCURRENCE_MS } from './o
 import { createOutages } from './outages.ts';
 import { type Observed, problemsOf } from './problems.ts';
 import { FORGET_MS, type Histories, type History, settle } from './settling.ts';
-import { blackoutBefore, wasStoppedCleanly } from './start-up.ts';
 import type { AlertStore } from './store.ts';
 
 export interface Observation {
@@ -125,4 +126,28 @@ export function createObserver(deps: PartContext, store: AlertStore, isLoaded: (
     },
     peerCrashed: (id) => record(asProblem(daemonCrash(nodeName(id)))),
   };
+}
+
+/**
+ * Determines how the whole cluster has started: as planned after a clean stop, or after a power loss or a crash.
+ * `stored` is the ledger with which the daemon started.
+ */
+function wasStoppedCleanly(stored: Ledger, node: NodeId): boolean {
+  const { standing } = nodeRecord(stored, node);
+  return standing === 'left' || standing === 'never' || wasShutDownWithCluster(stored, node);
+}
+
+/**
+ * If the members of the daemon's first view that had not left the cluster have all booted since, returns a boot ID that
+ * identifies this blackout on all nodes.
+ */
+function blackoutBefore(stored: Ledger, { members }: View, nodes: readonly NodeId[]): string | undefined {
+  const running = members.filter(({ id }) => !wasStoppedCleanly(stored, id));
+  const isMember = (id: NodeId): boolean => nodeRecord(stored, id).standing === 'member';
+  const isBlackout =
+    running.some(({ id }) => isMember(id)) &&
+    running.every(({ id, incarnation }) => nodeRecord(stored, id).incarnation?.boot !== incarnation.boot);
+  return isBlackout
+    ? (nodeRecord(stored, Math.min(...nodes.filter(isMember))).incarnation?.boot ?? '')
+    : undefined;
 }

@@ -1,25 +1,37 @@
 /** The reporting part that checks a guest on its standby and on its owner, after each round of the core's synchronizer. */
 import { error } from '#src/api/types/guest-checks.ts';
+import type { Files } from '#src/base/ports.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ResourcesInUse } from '#src/cluster/reporter/standby.ts';
+import { advise } from '#src/conditions/advise.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
+import { guestNames } from '#src/libvirt/stand-in-name.ts';
+import { isSocketEnabled, libvirtDaemon } from '#src/libvirt/units.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { sweepStandIn } from '#src/preflight/guests/stand-in-removal.ts';
 import { type Provided, providedFor } from '#src/preflight/provided.ts';
 import { awaitsRetryOn } from '#src/resources/rules/failed-starts.ts';
 import type { Part, PartContext } from '../part.ts';
-import { createAutostartCheck } from './autostart-check.ts';
 import type { CheckInput } from './direct-check.ts';
 import { fitsHere, type Refresh } from './fits-here.ts';
-import { libvirtDown } from './libvirt-down.ts';
 import { createOwnerCheck } from './owner-check.ts';
 import { createStandbyCheck } from './standby-check.ts';
 import { trialStart } from './trial-start.ts';
+
+export interface AutostartCheck {
+  /** Unless it is requested, the query runs at most once per interval. Never rejects. */
+  check(isRequested?: boolean): Promise<void>;
+  warnings(): readonly Condition[];
+}
+
+const INTERVAL: Millis = 45_000;
 
 /** This equals the interval of the other timers, so that one update of the core's state serves them all. */
 const TICK: Millis = 5_000;
@@ -169,4 +181,42 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
       standby.stop();
     },
   };
+}
+
+/** Finds the managed guests that libvirt would start when this host boots, with one query for all of them. */
+function createAutostartCheck({ self, config, ports, clock, nodeName }: PartContext): AutostartCheck {
+  let found: readonly string[] = [];
+  let dueAt = 0;
+  return {
+    async check(isRequested = false) {
+      if (!isRequested && clock.now() < dueAt) return;
+      dueAt = clock.now() + INTERVAL;
+      const listed = await (await libvirtOf(ports, {}))(['list', '--name', '--all', '--autostart']);
+      if (listed.kind === 'done') found = guestNames(listed.stdout);
+    },
+    warnings() {
+      const guests = found.filter((guest) => guestsOf(config()).has(guest)).toSorted();
+      return guests.length === 0 ? [] : [condition('guest.autostart', { node: nodeName(self), guests })];
+    },
+  };
+}
+
+/** The finding about a libvirt that is not running, with the command that starts it. */
+async function libvirtDown(files: Pick<Files, 'read' | 'stat'>, isMissing: boolean): Promise<FitnessFinding> {
+  if (isMissing)
+    return {
+      prevents: 'start',
+      cause: 'libvirt is not installed',
+      fix: 'install it on this host',
+      steps: [],
+    };
+  const daemon = await libvirtDaemon(files, 'qemu');
+  const listener = daemon === 'libvirtd' ? daemon : 'virtproxyd';
+  // The daemon does not start its migration sockets, and systemd refuses to start them once their daemon is running.
+  const sockets: string[] = [];
+  for (const socket of [`${listener}-tcp.socket`, `${listener}-tls.socket`])
+    if (await isSocketEnabled(files, socket)) sockets.push(socket);
+  const { text: fix, steps } =
+    advise`run on this host: ${{ command: ['systemctl', 'start', ...sockets, daemon] }}`;
+  return { prevents: 'start', cause: 'libvirt is not running', fix, steps };
 }

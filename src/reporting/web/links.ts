@@ -3,19 +3,27 @@
  * cannot have missed a revocation. picket-web compares the tokens; the daemon never receives one.
  */
 import type { CommandResult } from '#src/api/types/commands.ts';
-import type { ClusterLink, ClusterLinks, RevokeResult } from '#src/api/types/web-links.ts';
+import {
+  ClusterLink,
+  type ClusterLinks,
+  type LinkActivity,
+  type RevokeResult,
+} from '#src/api/types/web-links.ts';
 import type { Millis } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
 import type { ArgumentOf } from '#src/cluster/base/calls.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { result } from '#src/cluster/base/result.ts';
+import { conforms } from '#src/cluster/base/validation.ts';
 import { isWebKey } from '#src/cluster/ledger/reporting-keys.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { Part, PartContext } from '../part.ts';
 import { followRecords } from '../record-events.ts';
-import { webEvent, webRecordEvents } from './events.ts';
 import {
   issuedKey,
   MAX_LINKS,
+  RevokedLink,
   recordedLinks,
   removals,
   revocations,
@@ -155,4 +163,33 @@ export function createWebLinks(deps: PartContext): Part<'web'> {
       hasQuorum = false;
     },
   };
+}
+
+/**
+ * The events about links to the web page. They name a link by its public ID, and never contain its hash. `node` is the
+ * node whose web server reported the activity; undefined for a change of the ledger.
+ */
+function webEvent(activity: LinkActivity, node?: string): EventFields {
+  const { kind, id, who, right, by, expires, detail = '' } = activity;
+  const fields = (message: string) => ({
+    message: oneLine(message),
+    data: { id, who, by, role: right, until: expires },
+  });
+  const link = `${right === 'look' ? 'read-only ' : ''}web link ${id}${node === undefined ? '' : ` (only for ${node})`}`;
+  if (kind === 'issued') return { name: 'web.issued', ...fields(`${by} issued the ${link} to ${who}`) };
+  if (kind === 'revoked')
+    return { name: 'web.revoked', ...fields(`the ${link} of ${who} was revoked by ${detail}`) };
+  return {
+    name: 'web.command',
+    ...fields(`${who} ran ${detail} from the web page of ${node} (link ${id}, issued by ${by})`),
+  };
+}
+
+function webRecordEvents(key: string, before: Ledger, after: Ledger): readonly EventFields[] {
+  if (before.has(key)) return [];
+  const value = after.get(key)?.value;
+  if (conforms(RevokedLink, value)) return [webEvent({ ...value, kind: 'revoked', detail: value.revokedBy })];
+  // A returning node brings back the records of the links that were revoked in its absence.
+  const isNew = conforms(ClusterLink, value) && !after.has(revokedKey(value.id));
+  return isNew ? [webEvent({ ...value, kind: 'issued' })] : [];
 }

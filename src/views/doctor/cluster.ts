@@ -1,7 +1,7 @@
 /** Checks the cluster using the status documents of its members: missing nodes, fencing, links and waits. */
 import type { State } from '#src/api/state-condition.ts';
 import type { PortReport } from '#src/api/types/doctor.ts';
-import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import type { NodeStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { duration } from '#src/base/elapsed-time.ts';
 import { concerns, condition, hasCode, isClusterWide } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
@@ -11,7 +11,8 @@ import { picket, startDaemon } from '#src/conditions/picket.ts';
 import { endingText, restoreBmcPower } from '#src/conditions/remedies.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Area, Condition } from '#src/conditions/types.ts';
-import { isTransient, TRANSIENT_MS } from '#src/views/derived/errors.ts';
+import { SNAPSHOT_SERVICE } from '#src/config/edit/held-guests.ts';
+import { FORGOTTEN, isTransient, TRANSIENT_MS } from '#src/views/derived/errors.ts';
 import { addsDetail } from '#src/views/derived/readiness.ts';
 import { explains, fencingStates, statesOf } from '#src/views/derived/states.ts';
 import { readinessNote } from '../status/readiness.ts';
@@ -28,7 +29,6 @@ import {
 import { healthyLinks, linkFindings } from './links.ts';
 import { witnessFindings } from './ports.ts';
 import { survivedPowerLosses } from './power-loss.ts';
-import { disabledFindings, healthyServices } from './services.ts';
 
 /** `status` is from the queried node. `all` is from every member that responded, including that node. */
 export function clusterFindings(
@@ -268,4 +268,29 @@ export function healthyClusterAreas(
     ...healthyLinks(status),
     ...healthyServices(status).map((well) => (hasError ? well : withReadiness(well, status))),
   ];
+}
+
+/** Checks for services that have been disabled for a long time. */
+function disabledFindings({ services, at }: StatusDocument): readonly Finding[] {
+  const about = { code: 'service.disabled', area: 'services', severity: 'warning', nodes: [] } as const;
+  return services
+    .filter(({ state, since }) => state === 'disabled' && at - since > FORGOTTEN)
+    .map(({ id, since, why }) => ({
+      ...about,
+      since,
+      ...(id.startsWith(SNAPSHOT_SERVICE)
+        ? { text: `${id} still holds the disks of a snapshot`, steps: [picket('disk', 'list')] }
+        : { text: `${id} is disabled: ${why}`, steps: [picket('enable', id)] }),
+    }));
+}
+
+function healthyServices(status: StatusDocument): readonly HealthyArea[] {
+  if (status.view === null || status.services.length === 0) return [];
+  const { members } = status.view;
+  // The ledger keeps the last state of a lost node's services until that node is fenced.
+  const stateOf = ({ state, owner }: ServiceStatus): string =>
+    owner === null || members.includes(owner) ? state : `on ${owner}, which is lost`;
+  const states = [...Map.groupBy(status.services, stateOf)];
+  const counts = states.toSorted(([, a], [, b]) => b.length - a.length);
+  return [{ area: 'services', text: counts.map(([state, all]) => `${all.length} ${state}`).join(', ') }];
 }

@@ -1,6 +1,6 @@
 /** A start that fails on a lock. The messages are those of QEMU 10.0 and virtlockd. */
 import { expect, test } from 'vitest';
-import { leasedDisk } from '#src/agents/vm/leased-disk.ts';
+import { leasedDisk } from '#src/agents/vm/vm.ts';
 import { LATE, type Reply, scriptLibvirt } from './scripted-libvirt.ts';
 
 const QEMU = `internal error: process exited while connecting to monitor: qemu-system-x86_64: -device virtio-blk-pci: Failed to get "write" lock

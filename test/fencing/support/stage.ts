@@ -2,11 +2,11 @@
 import { expect } from 'vitest';
 import { createActor, fromPromise } from 'xstate';
 import type { AttemptFailure, PowerCheck, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
+import { machineClock } from '#src/fencing/equip.ts';
 import type { FenceContext } from '#src/fencing/fence-context.ts';
 import { fenceMachine } from '#src/fencing/fence-machine.ts';
 import type { FenceHelp, FenceRequest, HelpAnswer } from '#src/fencing/fence-types.ts';
 import { stepOf } from '#src/fencing/fencer.ts';
-import { machineClock } from '#src/fencing/machine-clock.ts';
 import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
 import { device, method, request } from '#test/fencing/support/world.ts';
 import { type ManualClock, manualClock } from '#test/host/manual-clock.ts';

@@ -1,4 +1,5 @@
 /** Backs up one guest: finds its node, has the helper there export it, and copies the export to a store. */
+import { isDeepStrictEqual } from 'node:util';
 import { IMAGES } from '#src/admin/storage/guest-media.ts';
 import { fail } from '#src/admin/storage/node.ts';
 import { type Report, waitFor } from '#src/admin/storage/plan.ts';
@@ -12,8 +13,10 @@ import { type Clock, HostError, type Millis, pause } from '#src/base/ports.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
+import { createRandom } from '#src/host/random.ts';
 import { resourcesBefore } from '#src/preflight/provided.ts';
 import { mountPointsOf } from '#src/preflight/resource-requirements.ts';
+import type { Manifest } from '../manifest.ts';
 import {
   CHANGES_BITMAP,
   changesExport,
@@ -22,12 +25,22 @@ import {
   type TrackingRequest,
 } from '../source/protocol.ts';
 import { UNKNOWN_MS, WATCH_MS } from '../source/storage-watch.ts';
-import type { BackupStore, BackupWriter } from '../store.ts';
+import type { BackupStore, BackupSummary, BackupWriter, Basis } from '../store.ts';
 import type { Connection } from './connection.ts';
-import { type Decision, planIncrement } from './increment.ts';
 import { objection, type Placement, placeBackup } from './placement.ts';
 import { savedConfig } from './saved-config.ts';
 import { settingsOf } from './settings.ts';
+
+/** All fields are absent if no incremental backup was requested. */
+export interface Decision extends Pick<Manifest, 'tracking'> {
+  readonly parent?: BackupSummary;
+  readonly fullReason?: string;
+}
+
+interface IncrementPlan {
+  readonly request?: TrackingRequest;
+  decide(exported: Export): Decision;
+}
 
 export interface CaptureDeps {
   readonly client: Pick<ControlClient, 'status' | 'explain' | 'guests'>;
@@ -270,4 +283,31 @@ async function requireStillStopped(deps: CaptureDeps, name: string, placement: P
 
 function abortedBecause(cause: string): HostError {
   return new HostError('ECANCELED', `the backup was aborted because ${cause}. Run it again`);
+}
+
+/** Combines the findings of the store and of the helper. A backup is incremental only if neither has any doubt. */
+export function planIncrement(basis: Basis | undefined): IncrementPlan {
+  if (basis === undefined) return { decide: () => ({}) };
+  const tracking = { id: Buffer.from(createRandom().bytes(16)).toString('hex'), sequence: basis.sequence };
+  return {
+    request: { id: tracking.id, since: basis.parent?.manifest.tracking?.id },
+    decide(exported) {
+      const { consistency, tracking: found } = exported;
+      if (consistency === 'stopped') return { fullReason: 'the guest is stopped' };
+      if (found === undefined) return { fullReason: "the guest's node has an earlier version of Picket" };
+      if (found.state === 'off') return { fullReason: found.reason };
+      if (basis.parent === undefined) return { tracking, fullReason: basis.reason };
+      const fullReason =
+        found.state === 'continued' ? mismatch(basis.parent.manifest, exported) : found.reason;
+      return fullReason === undefined ? { tracking, parent: basis.parent } : { tracking, fullReason };
+    },
+  };
+}
+
+function mismatch(parent: Manifest, { uuid, time, disks }: Export): string | undefined {
+  const sizes = (all: Export['disks']): ReadonlyMap<string, number> =>
+    new Map(all.map(({ target, virtualSize }) => [target, virtualSize]));
+  if (parent.uuid !== uuid || !isDeepStrictEqual(sizes(parent.disks), sizes(disks)))
+    return 'the previous backup has other disks';
+  return parent.time < time ? undefined : 'the time of the previous backup is in the future';
 }

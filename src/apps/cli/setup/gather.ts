@@ -16,10 +16,10 @@ import {
 } from '#src/admin/setup/networks.ts';
 import { deriveQuorum } from '#src/admin/setup/quorum-settings.ts';
 import { listed } from '#src/conditions/format.ts';
+import { readAddresses } from '#src/config/alerts.ts';
 import { CliError } from '../shared/run.ts';
 import { type Asker, askFor, valid } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';
-import { gatherAlertMail } from './gather-alerts.ts';
 import { gatherFencing } from './gather-fencing.ts';
 import { type OpenShell, reachHost, type SetupHost, type Witness } from './hosts.ts';
 import type { InitOptions } from './options.ts';
@@ -233,4 +233,19 @@ async function gatherPing(
 function must<T>(found: T | Problem | undefined, option = ''): T {
   if (found === undefined) throw new CliError('cannot prompt without a terminal', 2);
   return valid(found, option);
+}
+
+/** Determines the recipients of a new cluster's alerts. */
+export async function gatherAlertMail(
+  { alertMail }: InitOptions,
+  asker: Asker | undefined,
+): Promise<string | undefined> {
+  if (alertMail !== undefined) return valid<string>(readAddresses(alertMail.join(' ')), '--alert-mail');
+  if (asker === undefined) return undefined;
+  const question =
+    'Email address for alerts (needs sendmail; press Enter for none, or to add Slack or ntfy later)';
+  const answer = await askFor<string>(asker, question, undefined, (text) =>
+    text === '' ? '' : readAddresses(text),
+  );
+  return answer === '' ? undefined : answer;
 }
