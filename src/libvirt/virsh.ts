@@ -114,7 +114,6 @@ function answerOf([verb]: readonly string[], outcome: DaemonOutcome, timeout: Mi
     case 'signalled':
       return silent(`virsh was killed by ${outcome.signal}`, { late: true });
     case 'timed-out':
-      // Released daemons match this wording in replies from their peers (see isLibvirtTimeout in conditions/legacy.ts).
       return silent(`libvirt does not answer (within ${Math.round(timeout / 100) / 10} s)`, { late: true });
     case 'cancelled':
       return silent('canceled', { late: true });

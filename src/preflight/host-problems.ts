@@ -6,7 +6,6 @@ import type { HostFacts } from '#src/api/types/host-facts.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { HostFaultCode } from '#src/conditions/host-faults.ts';
-import { legacy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { run, type Step } from '#src/conditions/step.ts';
 import type { Area, Condition, Facts } from '#src/conditions/types.ts';
@@ -53,7 +52,7 @@ export function systemProblems(
     found.push(hostProblem(code, node, cause, [run(node, ...command.split(' '))], details));
   }
   for (const [index, text] of silent.entries()) {
-    const area = silentAreas?.[index] ?? legacy.silentArea(text);
+    const area = silentAreas?.[index] ?? 'cluster.xml';
     const severity = area === 'disk' ? 'error' : 'warning';
     add('check.unavailable', text, AFTER_TIMEOUT[area] ?? 'picket check', { area, severity });
   }

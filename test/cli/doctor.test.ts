@@ -169,7 +169,7 @@ describe('a node', () => {
     ],
     [
       'has a disk that hangs',
-      { silent: ['the disk under /var/lib/picket did not answer within 3 s'] },
+      { silent: ['the disk under /var/lib/picket did not answer within 3 s'], silentAreas: ['disk'] },
       'error node2: the disk under /var/lib/picket did not answer within 3 s | on node2: journalctl -k -p warning -n 20',
     ],
     [

@@ -3,7 +3,6 @@
 import { hasMovedAway } from '#src/cluster/ledger/network-records.ts';
 import { type StoredWarning, warningsOf } from '#src/cluster/ledger/warning-records.ts';
 import { classify, isCode } from '#src/conditions/catalog.ts';
-import { legacyStored } from '#src/conditions/legacy.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -23,20 +22,16 @@ export function publishedByPeers({
   const others = config.nodes.filter(
     ({ id }) => id !== self && view?.members.some((member) => member.id === id) === true,
   );
-  const names = config.nodes.map(({ name }) => name);
   return others.flatMap(({ id, name }) =>
     warningsOf(ledger, id)
-      .map((stored) => relayed(stored, name, names))
+      .map((stored) => relayed(stored, name))
       .filter((one) => !hasMovedAway(one, ledger, id)),
   );
 }
 
-function relayed(
-  { code, subject: _, cause, ends, ...stored }: StoredWarning,
-  peer: string,
-  names: readonly string[],
-): Condition {
-  const found = isCode(code) ? { ...classify(code), ...stored } : legacyStored(stored, peer, names);
+function relayed({ code, cause, ends, ...stored }: StoredWarning, peer: string): Condition {
+  // A newer peer can publish a code that this version does not define.
+  const found = { ...classify(isCode(code) ? code : 'legacy.warning'), ...stored };
   // The commands are for the peer, unless they name another node.
   const onPeer = (steps: readonly Step[]): readonly Step[] => steps.map((step) => ({ on: peer, ...step }));
   // A node's sensors are read by another node, whose name would only mislead.

@@ -7,18 +7,15 @@ import { type Infer, list, number, object, onlyTrue, optional, text } from '#src
 import { Step, steps as stepList } from '#src/api/types/step.ts';
 import { abridged } from '#src/base/safe-text.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
-import { legacySubject } from '#src/conditions/legacy.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 const label = v.optional(text());
 
-/** Releases up to eb1dfd59 write and keep only `text`, `steps`, `since` and `subject`. */
 export type StoredWarning = Infer<typeof StoredWarning>;
 const StoredWarning = object({
   text: text(),
   steps: stepList,
   since: v.optional(number()),
-  subject: optional(text()),
   code: optional(text()),
   node: label,
   summary: optional(text()),
@@ -48,20 +45,12 @@ export function warningsRecord(warnings: readonly StoredWarning[]): WarningsReco
       : [];
   const stored = [...new Set([...firsts, ...warnings])]
     .slice(0, MAX_WARNINGS)
-    .map(({ text, steps, since, subject, code, node, summary, action, service, resource, cause, ends }) => ({
+    .map(({ text, steps, since, code, node, summary, action, service, resource, cause, ends }) => ({
       text: abridged(text, MAX_LENGTH),
       steps,
       ...(since !== undefined && { since }),
       ...Object.fromEntries(
-        Object.entries({
-          subject: subject ?? legacySubject(code, node),
-          code,
-          node,
-          summary,
-          service,
-          resource,
-          cause,
-        }).flatMap(([name, value]) =>
+        Object.entries({ code, node, summary, service, resource, cause }).flatMap(([name, value]) =>
           typeof value === 'string' ? [[name, abridged(value, MAX_LENGTH)] as const] : [],
         ),
       ),

@@ -5,7 +5,6 @@ import { type Route, routesTo } from '#src/agents/vm/migrate-command.ts';
 import { hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
 import type { PeerReach } from '#src/api/types/guest-checks.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
-import { legacy } from '#src/conditions/legacy.ts';
 import { run } from '#src/conditions/step.ts';
 import { migrationAddresses } from '#src/config/addresses/migration.ts';
 import type { MigrationTarget } from '#src/config/agent.ts';
@@ -112,11 +111,11 @@ export function connectionFault(
   to: string,
   test: ConnectionTest,
 ): { readonly cause: string; readonly fix: Advice; readonly timedOut: boolean } {
-  const { uri, why, timedOut = legacy.isLibvirtTimeout(why) } = test;
+  const { uri, why, timedOut = false } = test;
   const cause = why.startsWith(SAME_HOST)
     ? `${from} cannot migrate guests to ${to}, because ${why}`
     : `${from} cannot connect to libvirt on ${to} (${uri}): ${why}`;
-  return { cause, fix: connectionRemedy(from, { ...test, timedOut }), timedOut };
+  return { cause, fix: connectionRemedy(from, test), timedOut };
 }
 
 export function connectionRemedy(from: string, { uri, why, changedKey, timedOut }: ConnectionTest): Advice {

@@ -145,7 +145,7 @@ describe('on the other host', () => {
 
   test('a libvirt timeout is not reported as a key problem', () => {
     const uri = 'qemu+ssh://10.0.0.2/system';
-    const peers = [{ node: 'n2', uri, why: 'libvirt does not answer (within 10 s)' }];
+    const peers = [{ node: 'n2', uri, why: 'libvirt does not answer (within 10 s)', timedOut: true }];
     expect(judged(undefined, {}, { peers }).report.nodes[1]?.findings[0]).toMatchObject({
       text: `n1 cannot connect to libvirt on n2 (${uri}): libvirt does not answer (within 10 s)`,
       fix: `on n1: virsh -c ${uri} uri must succeed as root without prompting`,

@@ -1,4 +1,4 @@
-/** Warnings reach the other members through the ledger, also in a cluster with released daemons. */
+/** Warnings reach the other members through the ledger. */
 import { expect, test } from 'vitest';
 import { publishedByPeers } from '#src/cluster/health/published-warnings.ts';
 import { warningsKey, warningsRecord } from '#src/cluster/ledger/warning-records.ts';
@@ -9,17 +9,6 @@ const OWN = [
   condition('ledger.damaged', { cause: 'the ledger is corrupt' }),
 ];
 const CURRENT = warningsRecord(OWN);
-/** The fields that a released node writes, and that a released coordinator keeps. */
-const RELEASED = {
-  warnings: CURRENT.warnings.map(({ text, steps, since, subject }) => ({ text, steps, since, subject })),
-};
-/** The same warnings in the wording of a released node. */
-const OLD_TEXT = 'picketd of n2 does not stay up: it has ended 4 times';
-const FROM_RELEASE = {
-  warnings: RELEASED.warnings.map((warning, index) =>
-    index === 0 ? { ...warning, text: OLD_TEXT } : warning,
-  ),
-};
 
 function seenByPeer(record: object) {
   const nodes = [1, 2].map((id) => ({ id, name: `n${id}` }));
@@ -28,18 +17,26 @@ function seenByPeer(record: object) {
   return publishedByPeers(input as unknown as Parameters<typeof publishedByPeers>[0]);
 }
 
-test.each([
-  ['current', CURRENT, 'ledger.damaged', OWN[0]?.text],
-  ['released', FROM_RELEASE, 'legacy.warning', OLD_TEXT],
-])('a peer reads the warnings in the %s format, and names their node', (_, record, code, text) => {
-  expect(seenByPeer(record)).toMatchObject([
-    { code: 'daemon.restarting', node: 'n2', reportedBy: 'n2', text, since: 5 },
-    { code, area: 'disk', node: 'n2', text: 'n2: the ledger is corrupt', summary: 'the ledger is corrupt' },
+test('a peer reads the warnings, and names their node', () => {
+  expect(seenByPeer(CURRENT)).toMatchObject([
+    { code: 'daemon.restarting', node: 'n2', reportedBy: 'n2', text: OWN[0]?.text, since: 5 },
+    {
+      code: 'ledger.damaged',
+      node: 'n2',
+      text: 'n2: the ledger is corrupt',
+      summary: 'the ledger is corrupt',
+    },
   ]);
 });
 
-test('released peers find the subject that they match, and a coordinator stores the record as it was sent', () => {
-  expect(CURRENT.warnings[0]?.subject).toBe('restarts of n2');
+test('a warning that only a newer peer defines is reported as an error, with its commands', () => {
+  const steps = [{ command: ['picket', 'doctor'] }];
+  expect(seenByPeer({ warnings: [{ code: 'future.fault', text: 'a new fault', steps }] })).toMatchObject([
+    { code: 'legacy.warning', severity: 'error', text: 'n2: a new fault', steps: [{ on: 'n2' }] },
+  ]);
+});
+
+test('a coordinator stores the record as it was sent', () => {
   const sent = JSON.stringify(CURRENT);
   expect(JSON.stringify(warningsRecord(JSON.parse(sent).warnings))).toBe(sent);
 });
