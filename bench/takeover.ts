@@ -21,7 +21,7 @@ KVM, and is then powered off. Requires root and the test packages.
       picket     the settings of picket init with a witness, and the environment of its unit; the BMCs have 30 sensors
       virsh      no cluster: one host runs virsh start for all guests concurrently
       pacemaker  default timing, with VirtualDomain; skipped unless it is installed
-      release    Picket 0.2.0 in the same setup; only the idle cost
+      release    Picket 0.3.0 in the same setup; only the idle cost
   --seconds S  length of the CPU and memory measurement on each host (90)
   --idle       skip the takeover
   --busy       keep all CPUs but one busy

@@ -15,10 +15,10 @@ export async function installed(): Promise<string> {
   return HOME;
 }
 
-/** Returns the installation directory of version 0.2.0. */
+/** Returns the installation directory of the previous release. */
 export async function installedRelease(): Promise<string> {
   const home = `${HOME}-release`;
-  installReleased(home, '9313c084');
+  installReleased(home);
   // The archive omits the addon, without which the daemon uses more memory.
   cpSync(`${await installed()}/dist/koffi.node`, `${home}/dist/koffi.node`);
   return home;

@@ -40,7 +40,7 @@ export async function measurePicket(plan: Plan, installation: GuestHostsOptions)
   }
 }
 
-/** Measures the idle cost of version 0.2.0, with the defaults of `picket init` that it supports. */
+/** Measures the idle cost of version 0.3.0, with the defaults of `picket init` that it supports. */
 export function measureRelease(plan: Plan, installation: GuestHostsOptions): Promise<Result> {
   const configure: GuestHostsOptions['configure'] = async (lab, services) => {
     await installation.configure?.(lab, services);

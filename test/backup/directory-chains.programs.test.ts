@@ -9,17 +9,7 @@ import { openBackup, openStore } from '#src/admin/backup/open.ts';
 import type { Basis } from '#src/admin/backup/store.ts';
 import { MIB } from '#src/admin/storage/values.ts';
 import { must } from '#test/lab/run.ts';
-import { installReleased } from '#test/released/install.ts';
-import {
-  backUp,
-  DEFINITION,
-  DESCRIPTION,
-  expire,
-  exportDisk,
-  OWN,
-  scratchDirectory,
-  writeDisk,
-} from './fixtures.ts';
+import { backUp, DEFINITION, DESCRIPTION, expire, OWN, scratchDirectory, writeDisk } from './fixtures.ts';
 
 const ORIGIN = { ...DESCRIPTION, ...OWN };
 const SIZE = 16 * MIB + 512;
@@ -80,8 +70,8 @@ async function setUp(virtualSize = SIZE) {
       return begun.basis;
     },
     /** Rejects unless the backup has the present content of the disk. */
-    async restore(source: string, open = openBackup): Promise<void> {
-      const backup = await open(source);
+    async restore(source: string): Promise<void> {
+      const backup = await openBackup(source);
       for (const disk of backup.manifest.disks)
         await backup.copyDisk(disk, writeDisk(`${home}/restored`, virtualSize));
       await shell('qemu-img compare -F raw disk restored');
@@ -111,19 +101,6 @@ test.each([SIZE, 2 ** 42])(
     await restore(`${directory}/moved`);
   },
 );
-
-test('version 0.2.0 restores the full backup of a chain and refuses the rest, and its own backups are restored', async () => {
-  const { save, restore } = await setUp();
-  const home = scratchDirectory();
-  installReleased(home, '9313c084');
-  const released = await import(`${home}/dist/chunks/chunk-YUDXD6VB.mjs`);
-  const disk = await exportDisk(writeDisk(`${home}/vda`, MIB, MIB));
-  const old = await openBackup((await backUp(released.openStore(home), [disk])).source);
-  await old.copyDisk(old.manifest.disks[0] ?? expect.unreachable(), writeDisk(`${home}/copy`, MIB));
-  await must(['cmp', `${home}/vda`, `${home}/copy`]);
-  await restore(await save(), released.openBackup);
-  await expect(released.openBackup(await save())).rejects.toThrow(/has format 2.*Upgrade Picket/);
-});
 
 test.each([
   ['rm -r $1', 'is missing or was replaced'],

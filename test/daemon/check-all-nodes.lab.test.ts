@@ -2,9 +2,7 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { runCli } from '#test/cli/run-cli.ts';
-import { installReleased } from '#test/released/install.ts';
 import { createCluster, type Daemon, type TestCluster } from './harness.ts';
-import { TOLERANT } from './settings.ts';
 
 const DOMAIN = (node: string): string =>
   `<failoverdomain name="${node}" restricted="1"><failoverdomainnode name="${node}"/></failoverdomain>`;
@@ -89,16 +87,5 @@ test('lists the findings under the name of each node, and reports a node that is
   expect(alone).toMatchObject({
     code: 0,
     stderr: expect.stringMatching(/^n2: not checked: it is not a member/m),
-  });
-});
-
-test('reports a node whose version is too old to check its host', async () => {
-  const cluster = await createCluster({ heartbeat: TOLERANT });
-  installReleased(`${cluster.directory}/released`);
-  const [n1] = await cluster.startPair({ picketd: `${cluster.directory}/released/bin/picketd` }, {});
-  await writeNext(cluster);
-  expect(await check(cluster, n1)).toMatchObject({
-    code: 0,
-    stderr: expect.stringMatching(/^n2: not checked: its picketd is too old to check the host$/m),
   });
 });

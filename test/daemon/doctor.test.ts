@@ -2,7 +2,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { type Ran, runCli } from '#test/cli/run-cli.ts';
-import { installReleased } from '#test/released/install.ts';
 import { setFenceMode } from './fence-agent.ts';
 import { bothAreMembers, createCluster, type TestCluster } from './harness.ts';
 import { TOLERANT } from './settings.ts';
@@ -84,24 +83,4 @@ test('detects a mismatched key file before the daemon restarts with it', async (
   expect(JSON.stringify(errors)).not.toContain('fedcba98');
   const checked = await runCli('picket', ['status', '--check'], { socket: cluster.socket('n1') });
   expect(checked.stdout).toContain('differs from the key that n1 uses');
-});
-
-test('both nodes of a half-upgraded cluster report the older daemon', async () => {
-  const cluster = await createCluster({ heartbeat: TOLERANT });
-  installReleased(`${cluster.directory}/released`);
-  await cluster.startPair({ picketd: `${cluster.directory}/released/bin/picketd` }, {});
-  for (const node of ['n1', 'n2'])
-    expect(await doctor(cluster, node)).toMatchObject({
-      code: 0,
-      errors: [],
-      findings: expect.arrayContaining([
-        expect.objectContaining({
-          area: 'daemon',
-          severity: 'warning',
-          text: expect.stringMatching(
-            node === 'n1' ? /its picketd is too old/ : /is older than this command/,
-          ),
-        }),
-      ]),
-    });
 });

@@ -6,7 +6,6 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { runCli } from '#test/cli/run-cli.ts';
-import { installReleased } from '#test/released/install.ts';
 import { pretendedTools } from '#test/report/pretended-tools.ts';
 import { expectNoSecret, HARMLESS, KNOWN, LOG, xml } from '#test/report/secrets.ts';
 import { createCluster, type TestCluster } from './harness.ts';
@@ -135,34 +134,4 @@ test('the secrets of alert targets that fail appear in no archive, log, status o
   }
   const all = [...shown, ...daemons.map((one) => one.stdout()), ...files.map((path) => readFileSync(path))];
   expect(all.join('\n').match(/.{0,80}planted.*/g)).toBeNull();
-});
-
-test('a peer with the released version is reported as missing, and a released local daemon is not required', async () => {
-  const { cluster, path } = await startWithSecrets();
-  installReleased(`${cluster.directory}/released`);
-  const env = { PATH: path };
-  await cluster.startPair({ env, picketd: `${cluster.directory}/released/bin/picketd` }, { env });
-  const report = async (node: string) => {
-    const places = ['--state', cluster.state(node), '--config', cluster.config];
-    const args = ['report', ...places, '--json', '-o', `${cluster.directory}/${node}.tar.gz`];
-    const { stdout } = await runCli('picket', args, { socket: cluster.socket(node), env, deadline: 120_000 });
-    return JSON.parse(stdout) as unknown;
-  };
-  expect(await report('n1')).toMatchObject({
-    nodes: [{ node: 'n1' }],
-    missing: [{ node: 'n2', why: 'it runs a version of Picket that does not support this request' }],
-  });
-  expect(await report('n2')).toMatchObject({
-    nodes: [{ node: 'n2' }],
-    missing: [
-      {
-        node: 'n1',
-        why: expect.stringContaining(
-          'the local picketd cannot request its data: the running daemon is too old',
-        ),
-      },
-    ],
-  });
-  const { top } = unpack(`${cluster.directory}/n2.tar.gz`, `${cluster.directory}/unpacked`);
-  expect(readFileSync(`${top}/summary.txt`, 'utf8')).toMatch(/n2, Picket .*\n +Server .*\nn1\n +missing/s);
 });

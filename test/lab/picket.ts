@@ -40,8 +40,6 @@ export interface LabCluster {
   readonly watchdogMs?: number;
   /** The path on the nodes. The default is the key that `writeKey` wrote. */
   readonly keyFile?: string;
-  /** Omits `fast_failover="no"`, which version 0.1.0 rejects. Otherwise a failover in these labs waits for the deadtime. */
-  readonly isFor010?: boolean;
 }
 
 /** Attributes of a fence device that reaches the BMC of that node. */
@@ -82,7 +80,7 @@ export function clusterText(lab: Lab, cluster: LabCluster): string {
     version,
     keyFile: cluster.keyFile ?? keyFile(lab),
     port: 694,
-    timing: { ...(cluster.isFor010 !== true && { fast_failover: 'no' }), ...timing },
+    timing: { fast_failover: 'no', ...timing },
     fenceDaemon: cluster.fenceDaemon ?? '<fence_daemon fence_loop_limit="0"/>',
     rm: cluster.watchdogMs === undefined ? rm : `  <watchdog timeout="${cluster.watchdogMs}ms"/>\n${rm}`,
     nodes: lab.nodes.map((node) => ({

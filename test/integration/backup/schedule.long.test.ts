@@ -7,7 +7,6 @@ import { assembleGuest, domainXml, guestDisk } from '#test/lab/guest/guest.ts';
 import { addDisk } from '#test/lab/libvirt.ts';
 import { initCluster, installLibvirtAndSsh, wireHosts } from '#test/lab/pair/namespace-hosts.ts';
 import { createSystemdHosts, type SystemdHosts } from '#test/lab/systemd-hosts.ts';
-import { releasedPackage } from '#test/released/package.ts';
 import { ifThorough } from '#test/runner/full-length.ts';
 import { missing } from './hosts.ts';
 
@@ -395,17 +394,3 @@ labTest(
     await expect.poll(async () => (await hosts.status('n2')).backups?.schedules, POLL).toEqual([]);
   },
 );
-
-labTest('with version 0.2.0 on one node, either node performs the run', { timeout: 600_000 }, async () => {
-  await removeSchedule();
-  await setOnBoth('TARGET=/mnt/backup', 'INCREMENTAL=3');
-  await onBoth('systemctl add-wants timers.target picket-backup.timer');
-  await hosts.dpkg('n2', `--install ${await releasedPackage('9313c084')}/*.deb`);
-  await hasJoined('n2');
-  for (const node of hosts.lab.nodes) {
-    await setOnBoth(`SCHEDULE=${dueNow()}`);
-    const seen = await observe(() => shell(node, 'systemctl start picket-backup'));
-    expect(seen).toMatchObject({ db: 1, web: 1, ...(node === 'n1' && { cable: false }) });
-  }
-  expect(await shell('n1', 'picket guest verify-backups')).toContain('web');
-});

@@ -1,15 +1,10 @@
-/** fast_failover with real daemons: each kind of evidence, faults that must not cause a fence, and fence races. */
-import { readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { followEvents } from '#test/lab/control.ts';
 import { type Disturbance, restartBmc, stallDaemon, unplugLinks } from '#test/lab/disturbances.ts';
 import { partition } from '#test/lab/faults.ts';
-import { PICKET_HOME } from '#test/lab/install.ts';
 import { type Lab, labMissing } from '#test/lab/lab.ts';
-import { clusterFile, ROOT, SOCKET } from '#test/lab/picket.ts';
-import { installReleased } from '#test/released/install.ts';
+import { SOCKET } from '#test/lab/picket.ts';
 import { withContext } from '#test/runner/deadline.ts';
 import type { Duel } from '../fencing/duel.ts';
 import { powerOrders } from '../support/fence-fixture.ts';
@@ -181,35 +176,4 @@ labTest('exactly one node survives when all links are cut and hosts freeze', () 
       expect(await powerOrders(lab, survivor, since), what).toEqual([]);
     }
   }),
-);
-
-labTest(
-  'fast_failover is refused while a node runs a released version, and the deadtime applies',
-  async () => {
-    const home = join(ROOT, 'node_modules/.cache/picket-released-fast');
-    installReleased(home, 'eb1dfd59');
-    await withCluster({ bmcWatchdog: true, released: { node: 'n2', home } }, async (duel) => {
-      const { lab } = duel;
-      const before = await readFile(clusterFile(lab), 'utf8');
-      const file = `${lab.shared}/fast.xml`;
-      const fast = before.replace('<heartbeat', '<heartbeat fast_failover="yes"');
-      await writeFile(file, fast.replace('config_version="1"', 'config_version="2"'));
-      const push = await lab.exec('n1', [
-        `${PICKET_HOME}/bin/picket`,
-        '--socket',
-        SOCKET,
-        'config',
-        'push',
-        file,
-      ]);
-      expect(push.code).not.toBe(0);
-      expect(push.stdout + push.stderr).toMatch(/n2.*fast_failover/s);
-      expect(push.stdout + push.stderr).toContain('first upgrade Picket on n2');
-      expect(await readFile(clusterFile(lab), 'utf8')).toBe(before);
-      for (const node of lab.nodes) {
-        expect(await failOver(duel, node, 'kill')).toBeUndefined();
-        await rejoin(duel, node);
-      }
-    });
-  },
 );

@@ -1,19 +1,14 @@
-/** Shared by the tests of fast_failover: a cluster as `picket init` configures it, and the assertions for a failover. */
-import { readFile, writeFile } from 'node:fs/promises';
 import { expect } from 'vitest';
 import { createQueue } from '#src/base/queue.ts';
 import { followEvents, getStatus } from '#test/lab/control.ts';
 import { bmcsFor, bootScript, type Initialized, initialize } from '#test/lab/initialized.ts';
-import { clusterFile, SOCKET } from '#test/lab/picket.ts';
+import { SOCKET } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
 import { type Duel, startDuel } from '../fencing/duel.ts';
 import { fenceOf, powerOrders, wentOff } from '../support/fence-fixture.ts';
 import { monotonicMs, overlaps } from '../support/witnessed.ts';
 
-export interface FastCluster extends Omit<Initialized, 'services'> {
-  /** A node that runs the released version in `home`. cluster.xml then lacks the attributes that it would reject. */
-  readonly released?: { readonly node: string; readonly home: string };
-}
+export type FastCluster = Omit<Initialized, 'services'>;
 
 /** A long deadtime would otherwise turn these defaults off. */
 export const FAST = 'fast_failover="yes" keepalive="500ms"';
@@ -27,14 +22,6 @@ function start(cluster: FastCluster): Promise<Duel> {
   return startDuel(bmcsFor(cluster), async (lab, services) => {
     await initialize(lab, { ...cluster, services });
     for (const node of lab.nodes) await lab.install(node, bootScript(lab, node));
-    if (cluster.released === undefined) return;
-    const { node, home } = cluster.released;
-    const text = await readFile(clusterFile(lab), 'utf8');
-    await writeFile(
-      clusterFile(lab),
-      text.replace(' read_as="picket"', '').replace(/<bmc_timer[^>]*>/, '<watchdog timeout="60s"/>'),
-    );
-    await lab.install(node, bootScript(lab, node, home));
   });
 }
 
@@ -43,7 +30,7 @@ export async function withCluster(cluster: FastCluster, run: (duel: Duel) => Pro
   const duel = await oneAtATime(() => start(cluster));
   try {
     await duel.place({ a: 'n1', b: 'n2' });
-    if (cluster.bmcWatchdog === true && cluster.released === undefined) await timersAnnounced(duel);
+    if (cluster.bmcWatchdog === true) await timersAnnounced(duel);
     await run(duel);
     expect(overlaps(await duel.runs())).toEqual([]);
   } catch (error) {

@@ -3,13 +3,11 @@ import { expect, onTestFinished, test } from 'vitest';
 import { createGuestHosts } from '#test/lab/guest-hosts.ts';
 import { bmcsFor, bootScript, bootWitness, initialize } from '#test/lab/initialized.ts';
 import { libvirtMissing } from '#test/lab/libvirt.ts';
-import { installReleased } from '#test/released/install.ts';
-import { ifThorough } from '#test/runner/full-length.ts';
 
 const missing = await libvirtMissing();
 
 /** The guest ignores the request to shut down, so only a reset can stop it in time. */
-async function cluster(release?: '9313c084') {
+async function cluster() {
   const hosts = await createGuestHosts(
     { db: { home: 'n1', deaf: true } },
     {
@@ -18,11 +16,7 @@ async function cluster(release?: '9313c084') {
         await initialize(lab, { witness: true, services });
         await bootWitness(lab);
       },
-      daemon(lab, node) {
-        if (release === undefined || node !== 'n1') return bootScript(lab, node);
-        installReleased(`${lab.shared}/released`, release);
-        return bootScript(lab, node, `${lab.shared}/released`);
-      },
+      daemon: bootScript,
     },
   );
   onTestFinished(async ({ task }) => {
@@ -48,14 +42,5 @@ test.skipIf(missing)(
     expect(await hosts.lab.alive('n1')).toBe(false);
     expect(hosts.watch.doubles).toEqual([]);
     expect((await hosts.guest('db').console()).map(({ word }) => word)).not.toContain('SPLIT-BRAIN');
-  },
-);
-
-ifThorough(test.skipIf(missing))(
-  'a host with version 0.2.0, which has no drill, is not fenced by a timeout',
-  async () => {
-    const hosts = await cluster('9313c084');
-    await hosts.statusShows('n2', /watchdog of n1 has not been tested/, 60_000);
-    expect((await hosts.status('n2')).nodes[0]?.fencing?.powerLoss).toEqual({ survives: 'no' });
   },
 );

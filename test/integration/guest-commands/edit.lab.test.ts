@@ -8,9 +8,8 @@ import { dialog } from '#test/cli/dialog.ts';
 import { type BareHosts, createBareHosts } from '#test/lab/bare-hosts.ts';
 import { PICKET_HOME } from '#test/lab/install.ts';
 import { type Guest, libvirtMissing } from '#test/lab/libvirt.ts';
-import { lastOutput, picketd, SOCKET, supervised } from '#test/lab/picket.ts';
+import { lastOutput, SOCKET } from '#test/lab/picket.ts';
 import type { RunResult } from '#test/lab/run.ts';
-import { installReleased } from '#test/released/install.ts';
 import {
   bootAgain,
   crash,
@@ -201,23 +200,3 @@ labTest('a disk returns to an earlier image only while the guest is disabled', a
   await picketOk(hosts, 'n2', 'disable', 'vm:web0');
   expect(await revert()).toMatchObject({ ok: true, problems: [expect.stringContaining('earlier image')] });
 });
-
-labTest(
-  'a former owner that returns with an earlier release adopts the edit',
-  async () => {
-    const { lab } = hosts;
-    await picketOk(hosts, 'n2', 'enable', 'vm:web0', 'n1');
-    await crash(hosts, 'n1');
-    await hosts.startedOn('vm:web0', 'n2');
-    expect((await edit('n2', 's/>32768</>24576</')).code).toBe(0);
-    installReleased(`${lab.shared}/released`, 'd5b010b7');
-    await lab.install('n1', supervised(picketd(lab, 'n1', `${lab.shared}/released`)));
-    await bootAgain(hosts, 'n1');
-    await virshShows(hosts, 'n1', ['dominfo', 'web0'], /Max memory: +24576 /);
-    expect((await edit('n2', 's/>24576</>16384</')).stderr).toContain(
-      'n1 runs a version of Picket that does not',
-    );
-    expect(await stored('n2')).toContain('24576');
-  },
-  180_000,
-);

@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFailed } from
 import type { Fault } from '#test/lab/faults.ts';
 import { labMissing } from '#test/lab/lab.ts';
 import { until } from '#test/lab/until.ts';
-import { bootMembers, DEADTIME_MS, type Homes, type Members } from './members.ts';
+import { bootMembers, DEADTIME_MS, type Members } from './members.ts';
 import { overlaps } from './witnessed.ts';
 
 export interface Roles {
@@ -43,14 +43,14 @@ const missing = await labMissing();
  * Call this once per test file. Each test begins with all nodes as members and every service on its home node, and fails if
  * a service ever ran twice. `deadtime` is in ms.
  */
-export function freshMembers(count: number, deadtime = DEADTIME_MS, homes?: Homes): MemberFixture {
+export function freshMembers(count: number, deadtime = DEADTIME_MS): MemberFixture {
   let members: Members | undefined;
   const lab = (): Members => {
     if (members === undefined) throw new Error('the nodes are not booted yet');
     return members;
   };
   beforeAll(async () => {
-    if (missing === undefined) members = await bootMembers(count, deadtime, homes);
+    if (missing === undefined) members = await bootMembers(count, deadtime);
   });
   beforeEach(async ({ skip }) => {
     skip(missing !== undefined, missing);

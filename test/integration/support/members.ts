@@ -75,10 +75,7 @@ function rmXml(nodes: readonly string[], command: (service: string) => string): 
   </rm>`;
 }
 
-/** Returns the directory of the installation that a node runs. The default is the version under test. */
-export type Homes = (lab: Lab, node: string) => Promise<string>;
-
-async function install(lab: Lab, deadtime: number, homes?: Homes): Promise<void> {
+async function install(lab: Lab, deadtime: number): Promise<void> {
   const { shared, nodes } = lab;
   await writeKey(lab);
   await cp(join(import.meta.dirname, 'witness.py'), `${shared}/witness.py`);
@@ -86,7 +83,6 @@ async function install(lab: Lab, deadtime: number, homes?: Homes): Promise<void>
   await writeFile(`${shared}/witnessed.log`, '');
   await writeCluster(lab, {
     name: 'members',
-    isFor010: homes !== undefined,
     timing: {
       keepalive: `${KEEPALIVE_MS}ms`,
       warntime: `${WARNTIME_MS}ms`,
@@ -98,16 +94,16 @@ async function install(lab: Lab, deadtime: number, homes?: Homes): Promise<void>
     fence: { power_timeout: '5' },
   });
   for (const node of nodes) {
-    await lab.install(node, supervised(picketd(lab, node, await homes?.(lab, node))));
+    await lab.install(node, supervised(picketd(lab, node)));
   }
 }
 
 /** Builds the lab and boots all nodes. Use `settled` to wait for the cluster. `deadtime` is in ms. */
-export async function bootMembers(count: number, deadtime: number, homes?: Homes): Promise<Members> {
+export async function bootMembers(count: number, deadtime: number): Promise<Members> {
   const nodes = Array.from({ length: count }, (_, index) => `n${index + 1}`);
   const lab = await createLab({ nodes, password: PASSWORD });
   try {
-    await install(lab, deadtime, homes);
+    await install(lab, deadtime);
     await Promise.all(nodes.map((node) => lab.boot(node)));
   } catch (error) {
     await lab.destroy();

@@ -29,7 +29,7 @@ test.skipIf(missing).each([
           if (node !== old) return `${PLUG}\n${daemonWithNas(lab, node, ['web0'])}`;
           const file = `${lab.shared}/web0.xml`;
           writeFileSync(file, readFileSync(file, 'utf8').replace('</serial>', `${FIRST_PORT}$&${SERIAL}`));
-          installReleased(`${lab.shared}/released`, 'd5b010b7');
+          installReleased(`${lab.shared}/released`);
           return `${PLUG}\n${daemonWithNas(lab, node, ['web0'], `${lab.shared}/released`)}`;
         },
       },

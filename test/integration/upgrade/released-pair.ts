@@ -29,7 +29,7 @@ export async function releasedPair({ hasLease = false } = {}) {
         const xml = await readFile(clusterFile(lab), 'utf8');
         await writeFile(clusterFile(lab), xml.replace('<watchdog', watchdog));
         await bootWitness(lab);
-        installReleased(`${lab.shared}/released`, '2bf7addc');
+        installReleased(`${lab.shared}/released`);
         for (const node of lab.nodes) await install(lab, node, `${lab.shared}/released`);
       },
       daemon: (lab, node) =>

@@ -1,83 +1,83 @@
-/**
- * Released versions and the version under test in one cluster. They fail over to each other, and each host is upgraded
- * while its services run.
- */
-import { rename, symlink } from 'node:fs/promises';
-import { join } from 'node:path';
-import { beforeAll, expect, test } from 'vitest';
-import { PICKET_HOME } from '#test/lab/install.ts';
-import type { Lab } from '#test/lab/lab.ts';
-import { ROOT, SOCKET } from '#test/lab/picket.ts';
-import { until } from '#test/lab/until.ts';
-import { installReleased } from '#test/released/install.ts';
-import { freshMembers } from '../support/member-fixture.ts';
+/** A pair of version 0.3.0 is upgraded. Its cluster.xml states none of the protections, so it gets them from the upgrade alone. */
+import { readFile } from 'node:fs/promises';
+import { expect, test } from 'vitest';
+import { libvirtMissing } from '#test/lab/libvirt.ts';
+import { clusterFile } from '#test/lab/picket.ts';
+import { releasedPair, WITHIN } from './released-pair.ts';
 
-const RELEASED = join(ROOT, 'node_modules/.cache/picket-released');
+const missing = await libvirtMissing();
+const BOTH_DIRECTIONS = [
+  ['n1', 'n2'],
+  ['n2', 'n1'],
+] as const;
 
-beforeAll(() => {
-  installReleased(`${RELEASED}/n1`, 'd5b010b7');
-  installReleased(`${RELEASED}/n2`, '0.1.0');
-});
+test.skipIf(missing)(
+  'a rolling upgrade restarts no guest, and the half-upgraded pair migrates, stops and fails over in both directions',
+  async () => {
+    const { hosts, lab, upgrade } = await releasedPair();
+    const file = await readFile(clusterFile(lab), 'utf8');
+    expect(file).not.toMatch(/keepalive|fast_failover|optional|lease/);
+    const keepaliveOf = async (node: string) => (await hosts.status(node)).timing?.keepalive;
+    const eventsOf = async (node: string): Promise<string> =>
+      (await hosts.picket(node, 'events', '--json')).stdout;
+    const powerLogs = () => Promise.all(lab.nodes.map((node) => lab.powerLog(node)));
 
-const homeOf = (lab: Lab, node: string): string => `${lab.shared}/picket-${node}`;
+    async function runsOn(node: string, boots: number): Promise<void> {
+      await hosts.started('db', node);
+      await hosts.watch.seenOn('db', node);
+      await hosts.guest('db').ticks();
+      await expect.poll(() => hosts.boots('db'), WITHIN).toBe(boots);
+    }
 
-/** Replaces the node's /usr/lib/picket, as a package upgrade does. */
-async function put(lab: Lab, node: string, installation: string): Promise<void> {
-  await symlink(installation, `${homeOf(lab, node)}.new`);
-  await rename(`${homeOf(lab, node)}.new`, homeOf(lab, node));
-}
+    await upgrade('n2');
+    await expect.poll(() => keepaliveOf('n2'), WITHIN).toBe(1_000);
+    await runsOn('n1', 1);
 
-const fixture = freshMembers(2, 5_000, async (lab, node) => {
-  await put(lab, node, `${RELEASED}/${node}`);
-  return homeOf(lab, node);
-});
+    for (const [source, target] of BOTH_DIRECTIONS) {
+      expect(await hosts.picket('n2', 'migrate', 'db', target), `from ${source}`).toMatchObject({ code: 0 });
+      await runsOn(target, 1);
+    }
 
-/** Upgrades one host while its services run, as described in docs/install.md. */
-async function update(node: string): Promise<void> {
-  const { members } = fixture;
-  await fixture.undisturbed(async () => {
-    await put(members.lab, node, PICKET_HOME);
-    const before = (await members.status(node)).view?.epoch ?? 0;
-    const restart = [`${PICKET_HOME}/bin/picket`, '--socket', SOCKET, 'restart-daemon'];
-    const { code, stderr } = await members.lab.exec(node, restart, { timeout: 60_000 });
-    expect(stderr).toBe('');
-    expect(code).toBe(0);
-    // The command returns before the daemon exits, so both nodes may still be in the old view.
-    await until(
-      'the view of the new daemon',
-      async () => {
-        const status = await members.status(node).catch(() => undefined);
-        return (status?.view?.epoch ?? 0) > before || undefined;
-      },
-      60_000,
-    );
-  });
-}
+    // The node that stays becomes the coordinator, so each version performs each role.
+    for (const [leaving, staying] of BOTH_DIRECTIONS) {
+      await lab.exec(leaving, ['sh', '-c', 'touch /run/held; kill -TERM $(cat /run/picketd.pid)']);
+      await runsOn(staying, 1);
+      await expect.poll(() => lab.output(leaving), WITHIN).toMatch(/picketd ended with 0\n$/);
+      await lab.exec(leaving, ['rm', '/run/held']);
+      await hosts.together();
+    }
+    for (const node of lab.nodes) expect(await lab.orders(node)).toEqual([]);
+    expect(await powerLogs()).toMatchObject([[{ what: 'boot' }], [{ what: 'boot' }]]);
 
-/** Each host dies once, and its peer takes over its services. */
-async function failOverBothWays(): Promise<void> {
-  const { members } = fixture;
-  for (const node of members.nodes) {
-    const [other = ''] = members.nodes.filter((one) => one !== node);
-    const { length } = await members.lab.powerLog(node);
-    await members.lab.setBootDelay(node, 'never');
-    await members.lab.kill(node);
-    await members.carriedBy([other]);
-    await members.lab.setBootDelay(node, 0);
-    await members.lab.boot(node);
-    await members.settled();
-    const fate = (await members.lab.powerLog(node)).slice(length).map(({ what }) => what);
-    // A command that was acknowledged too late is repeated.
-    expect(fate.join(' ')).toMatch(/^crash (off )+boot$/);
-  }
-}
+    for (const [index, [victim, survivor]] of BOTH_DIRECTIONS.entries()) {
+      await lab.setBootDelay(victim, 'never');
+      await lab.kill(victim);
+      await runsOn(survivor, 2 + index);
+      expect(await lab.orders(victim)).not.toEqual([]);
+      await lab.setBootDelay(victim, 0);
+      await hosts.boot(victim);
+      await hosts.together();
+    }
 
-test('a host is upgraded while its services run, and works with a peer that is not', async () => {
-  await update('n1');
-  await failOverBothWays();
-});
+    const before = await powerLogs();
+    await upgrade('n1');
+    for (const node of lab.nodes) await expect.poll(() => keepaliveOf(node), WITHIN).toBe(500);
 
-test('the second host is upgraded, and both fail over as before', async () => {
-  await update('n2');
-  await failOverBothWays();
-});
+    // Only an optional witness can be replaced by the two-node rule.
+    await lab.setBootDelay('w', 'never');
+    await lab.kill('w');
+    const allEvents = async (): Promise<string> => (await Promise.all(lab.nodes.map(eventsOf))).join();
+    await expect.poll(allEvents, WITHIN).toContain('witness.suspended');
+    await runsOn('n1', 3);
+    expect(await powerLogs()).toEqual(before);
+    expect(await readFile(clusterFile(lab), 'utf8')).toBe(file);
+
+    // The daemon of n2 started next to version 0.3.0, and now has fast failover too.
+    await lab.setBootDelay('n1', 'never');
+    await lab.powerOff('n1');
+    await runsOn('n2', 4);
+    expect(await eventsOf('n2')).toMatch(/"peer\.dead".*"evidence"/);
+    await hosts.neverTwice();
+  },
+  360_000,
+);

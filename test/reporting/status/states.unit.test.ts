@@ -8,11 +8,7 @@ import { clusterFindings } from '#src/views/doctor/cluster.ts';
 import { check } from '#src/views/status/check.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { pageView } from '#src/views/web/page-view.ts';
-import { memoryCluster } from '#test/api/memory-cluster.ts';
-import { serve, tempDirectory } from '#test/api/serve.ts';
-import { runCli } from '#test/cli/run-cli.ts';
 import { runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
-import { installReleased } from '#test/released/install.ts';
 
 const WEB = 'service:web';
 
@@ -115,28 +111,4 @@ test('a state that only a newer daemon defines is not ignored', async () => {
   const status = { ...(await statusAfter(() => {})), conditions: [newer] };
   expect(check(status)).toMatchObject({ state: 'WARNING', reasons: ['x'] });
   expect(clusterFindings(status, [status])).toContainEqual(expect.objectContaining({ code: 'new.state' }));
-});
-
-test('a released command does not show the states a second time', { timeout: 120_000 }, async () => {
-  const status = await statusAfter((world) => {
-    failToStop(world);
-    world.apply({ kind: 'leave', node: 2 });
-  });
-  expect(status).not.toEqual(withoutStates(status));
-  const directory = await tempDirectory();
-  installReleased(directory, 'd5b010b7');
-  const { socketPath: socket, cluster } = await serve({ cluster: memoryCluster(status) });
-  for (const args of [
-    ['status', '--all'],
-    ['status', '--check'],
-    ['doctor', '--json'],
-  ]) {
-    const outputs: string[] = [];
-    for (const document of [status, withoutStates(status)]) {
-      cluster.document = document;
-      outputs.push((await runCli(`${directory}/bin/picket`, args, { socket })).stdout);
-    }
-    expect(outputs[0]).toContain(WEB);
-    expect(outputs[0]).toBe(outputs[1]);
-  }
 });
