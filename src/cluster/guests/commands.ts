@@ -191,7 +191,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       const volumes = kept?.volumes ?? added?.volumes?.map((volume) => `/dev/${volume}`) ?? [];
       const cpu = { runningCpu: runningCpu ?? '', ignoredFeatures: ignoredFeatures(attributes) };
       // migration-watch.ts tests the connections of the guests in cluster.xml, also for a plan.
-      const isTested = kept !== undefined && facts?.hasConnections !== false;
+      const isTested = kept !== undefined;
       const routes =
         isTested || !testsMigration || attributes['migrate'] === 'never' ? [] : peers(attributes);
       return [

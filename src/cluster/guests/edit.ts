@@ -113,9 +113,6 @@ export function createGuestEditor(deps: GuestEditorDeps): GuestEditor {
       const withSchema = !skipValidate && completed === undefined;
       const argument = { guest, text: completed ?? text, withSchema, stored };
       const reply = await deps.rpc().ask(node, 'guest-check-definition', argument);
-      // An earlier release could overwrite the edit with the definition in its libvirt.
-      if (reply instanceof Error && reply.kind === 'too-old')
-        return { problems: [tooOld(guest, nodeName(node))] };
       if (node !== owner && service !== undefined && !mayRunOn(service, config(), node)) continue;
       const check: DefinitionCheck =
         reply instanceof Error ? { verdict: 'unknown', text: reply.message } : reply;
@@ -238,8 +235,4 @@ function definedByFile({ resource: { name, attributes } }: KeptGuest): string | 
   return source === undefined
     ? undefined
     : `${name} is defined from a file at every start (${source}="${attributes[source]}"). Edit that file on all nodes, and then run: virsh define FILE`;
-}
-
-function tooOld(guest: string, node: string): string {
-  return `${node} runs a version of Picket that does not support this command. Upgrade it, or use virsh edit ${guest} on a node whose libvirt has the guest`;
 }

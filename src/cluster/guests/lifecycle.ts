@@ -20,7 +20,6 @@ import type { Peers } from './peers.ts';
 import { correctedFile, whyChainIncomplete, whyDisksOutdated } from './start-check.ts';
 import { runsThere } from './start-guard.ts';
 import type { SyncDeps } from './sync-context.ts';
-import { adoptFromOutdated } from './sync-definition.ts';
 import type { SyncResult } from './sync-guest.ts';
 import { detachSnapshots } from './sync-state.ts';
 import type { Synchronizer } from './synchronizer.ts';
@@ -80,10 +79,6 @@ export function createGuestLifecycle(deps: GuestLifecycleDeps): NodeGuestLifecyc
     if (lastOwner === 0) await synchronizer.sync(name, 'flush');
     const outdated = await peers.collect(name);
     if (outdated !== undefined) return { outdated, problems: [] };
-    // A failure is ignored, because the disk images are still checked before the start.
-    await synchronizer
-      .exclusive(name, (context) => adoptFromOutdated(context, lastOwner))
-      .catch(() => undefined);
     const end = clock.now() + LIBVIRT_WAIT;
     for (;;) {
       const result = await synchronizer.sync(name, 'start');

@@ -13,8 +13,6 @@ import { checksum } from '#src/wire/checksum.ts';
 import { isEligible } from './standby-rules.ts';
 
 export interface RefreshedFacts {
-  /** False if a member of an earlier release has not tested its migration connections. */
-  readonly hasConnections: boolean;
   /** Has the cluster record an edit that was made a moment ago, because the nodes check the recorded definition. */
   recordEdit(guest: HostGuest): Promise<void>;
   of(guest: string): ClusterFacts;
@@ -37,7 +35,6 @@ export async function refreshFacts(
       .map(({ node: to }) => ({ from, to, cause, fix: 'repeat the check', isTolerated: true }));
   });
   return {
-    hasConnections: replies.every(({ absence }) => absence !== 'too-old'),
     async recordEdit({ name: guest, definition }) {
       const entry = serviceEntry(ledger(), serviceOf(guest));
       if (entry?.state === 'started' && checksum(definition) !== guestRecord(ledger(), guest)?.digest)

@@ -11,7 +11,7 @@ import {
   usageRecord,
 } from '#src/cluster/ledger/guest-records.ts';
 import { factReport } from '#src/cluster/ledger/publisher.ts';
-import type { Epoch, Ledger, Member, NodeId } from '#src/membership/types.ts';
+import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
 import { checksum } from '#src/wire/checksum.ts';
 
 export interface PeersDeps {
@@ -41,10 +41,6 @@ export interface Peers {
    * reason if a member has newer state that this node cannot get.
    */
   collect(guest: string): Promise<string | undefined>;
-  /** The members that run an earlier release, which synchronizes only definitions and no other guest state. */
-  outdated(): Promise<readonly NodeId[]>;
-  /** Fetches the guest's definition from libvirt on a member that runs an earlier release. */
-  definitionOn(node: NodeId, guest: string): Promise<string | undefined>;
 }
 
 const TIMEOUT: Millis = 5_000;
@@ -55,9 +51,6 @@ export function digestsOf(ledger: Ledger, guest: string): Digests {
 }
 
 export function createPeers({ nodeName, members, epoch, ledger, rpc, clock }: PeersDeps): Peers {
-  /** Whether each member's current daemon can store guest state other than definitions. */
-  const versions = new Map<NodeId, { readonly incarnation: string; readonly stores: boolean }>();
-
   async function until(isDone: () => boolean): Promise<boolean> {
     const end = clock.now() + TIMEOUT;
     while (!isDone() && clock.now() < end && epoch() !== undefined) await pause(clock, POLL);
@@ -67,17 +60,6 @@ export function createPeers({ nodeName, members, epoch, ledger, rpc, clock }: Pe
   async function report(key: string, fact: object): Promise<boolean> {
     const current = epoch();
     return current !== undefined && (await rpc().sendReport(factReport(current, key, fact)));
-  }
-
-  async function isOutdated(member: Member): Promise<boolean> {
-    const incarnation = JSON.stringify(member.incarnation);
-    const known = versions.get(member.id);
-    if (known?.incarnation === incarnation) return !known.stores;
-    const answer = await rpc().ask(member, 'guest-store', {});
-    const stores = !(answer instanceof Error);
-    if (!stores && answer.kind !== 'too-old') return false;
-    versions.set(member.id, { incarnation, stores });
-    return !stores;
   }
 
   return {
@@ -118,19 +100,6 @@ export function createPeers({ nodeName, members, epoch, ledger, rpc, clock }: Pe
       );
       if (!hasArrived) return 'its newest state has not reached this node yet';
       return answers.find(({ unrecorded }) => unrecorded !== undefined)?.unrecorded;
-    },
-    async outdated() {
-      const found = await Promise.all(
-        members().map(async (member) => ((await isOutdated(member)) ? [member.id] : [])),
-      );
-      return found.flat();
-    },
-    async definitionOn(node, guest) {
-      const member = members().find(({ id }) => id === node);
-      const answer = member && (await rpc().ask(member, 'guests-here', {}, 2 * TIMEOUT));
-      return answer instanceof Error
-        ? undefined
-        : answer?.guests.find(({ name }) => name === guest)?.definition;
     },
   };
 }

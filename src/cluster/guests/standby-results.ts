@@ -7,13 +7,7 @@ import type { Cancel, Millis } from '#src/base/ports.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import { unchecked } from '#src/cluster/ledger/fitness-records.ts';
 import { createPublisher, type PublisherDeps } from '#src/cluster/ledger/publisher.ts';
-import {
-  lastTrials,
-  storesTrials,
-  type TrialsRecord,
-  trialsKey,
-  trialsOf,
-} from '#src/cluster/ledger/trial-records.ts';
+import { lastTrials, type TrialsRecord, trialsKey, trialsOf } from '#src/cluster/ledger/trial-records.ts';
 import { StandbyReport } from '#src/cluster/reporter/standby.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -43,7 +37,7 @@ export interface StandbyResults {
   stop(): void;
 }
 
-/** After its first minute, a daemon without a record is assumed to be of an earlier release, and to be ready. */
+/** After its first minute, a daemon without a record is assumed to be ready. */
 const FIRST_REPORT: Millis = 45_000;
 const STOPPED = [unchecked('the checks of the guests are not running')];
 
@@ -55,15 +49,13 @@ export function createStandbyResults(deps: StandbyResultsDeps): StandbyResults {
   let sweeping = Promise.resolve();
   let timer: Cancel = () => {};
 
-  /** A coordinator of an earlier release would refuse the report forever. */
-  const isAccepted = (): boolean => view()?.epoch.proposer === self.id || storesTrials(ledger(), view());
   const publisher = createPublisher<TrialsRecord>({
     ...deps,
     key: trialsKey(self.id),
     epoch: () => view()?.epoch,
     // A cluster that has never had a guest needs no record.
     fact: () => (guestsOf(config()).size > 0 || ledger().has(trialsKey(self.id)) ? record : undefined),
-    isStored: ({ guests }) => sameJson(guests, trialsOf(ledger(), self)) || !isAccepted(),
+    isStored: ({ guests }) => sameJson(guests, trialsOf(ledger(), self)),
   });
 
   function publish(next: typeof state, { trials, unfit }: StandbyReport): void {

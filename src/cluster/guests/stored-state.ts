@@ -55,7 +55,7 @@ async function findOtherData(
     const reply = await rpc().ask(id, 'guest-other-data', { guest });
     if (!(reply instanceof Error)) return reply.cause === undefined ? [] : [{ node, cause: reply.cause }];
     // A lost reply must not let an outdated disk replace the last good backup.
-    return reply.kind === 'too-old' || node === by
+    return node === by
       ? []
       : [{ node, cause: `the disks could not be compared with those on ${by}: ${reply.message}` }];
   });

@@ -50,7 +50,7 @@ export interface SyncContext extends SyncDeps {
 
 /** The maximum size of a guest's snapshot metadata or firmware state, in bytes. It must fit into one message. */
 const MAX_SIZE = 4 * 1024 * 1024;
-/** Earlier releases reject larger definitions. */
+/** The peers reject larger definitions. */
 export const MAX_DEFINITION_SIZE = 256 * 1024;
 
 /**

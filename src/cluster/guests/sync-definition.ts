@@ -11,7 +11,6 @@ import {
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { type DiskImage, diskImages, withDisksOf, withImagesOf } from '#src/libvirt/disk-images.ts';
 import { writtenSource } from '#src/libvirt/disk-uses.ts';
-import type { NodeId } from '#src/membership/types.ts';
 import { guardedConsoles, withPasswords } from '#src/preflight/guests/console-passwords.ts';
 import {
   defineHere,
@@ -55,7 +54,7 @@ export async function syncDefinition(
     record,
     baseline,
     runsHere,
-    isUnsafe: newest !== undefined && (await isUnsafe(context, local.definition, newest, superseded)),
+    isUnsafe: newest !== undefined && isUnsafe(context, local.definition, newest, superseded),
   });
   if (record === undefined || action === 'publish' || action === 'overrule') {
     if (action === 'overrule' && newest !== undefined) await saveLoser(context, newest, local.definition);
@@ -70,19 +69,12 @@ export async function syncDefinition(
   return apply(context, record, local);
 }
 
-async function isUnsafe(
-  context: SyncContext,
-  edited: string,
-  newest: string,
-  superseded: boolean,
-): Promise<boolean> {
+function isUnsafe(context: SyncContext, edited: string, newest: string, superseded: boolean): boolean {
   const disks = diskImages(edited);
   // The local change is outdated, because the guest has since written to other images on another node. An example is a
   // snapshot that was taken here just before a crash.
   if (superseded && differingDisks(disks, diskImages(newest)).length > 0) return true;
   if (context.runsOn === undefined) return false;
-  // If the guest's node runs an earlier release, it would overwrite the edit with its own definition.
-  if ((await context.peers.outdated()).includes(context.runsOn)) return true;
   return outdatedDisks(disks, usageRecord(context.ledger(), context.guest)?.disks ?? []).length > 0;
 }
 
@@ -266,21 +258,4 @@ export async function recordStop(context: SyncContext, readAt: Millis): Promise<
   };
   if (sameJson(usage, before) || !sameJson(before, usageRecord(ledger(), guest))) return true;
   return context.peers.publishUsage(guest, usage);
-}
-
-/**
- * Fetches and records the definition from the node that last ran the guest, if that node runs an earlier release. Such
- * a node does not record the definition when the guest stops, so a snapshot from the last 30 seconds would be missing.
- */
-export async function adoptFromOutdated(
-  { guest, nodeName, ledger, store, peers }: SyncContext,
-  node: NodeId,
-): Promise<void> {
-  const text = (await peers.outdated()).includes(node) ? await peers.definitionOn(node, guest) : undefined;
-  const record = guestRecord(ledger(), guest);
-  if (text === undefined || checksum(text) === record?.digest) return;
-  // The recorded definition is newer, because it was edited on this node after the guest stopped.
-  if (record?.by === nodeName && record.earlier.includes(checksum(text))) return;
-  await store.put('definition', text);
-  await peers.publish(guest, 'definition', text, record?.digest ?? '');
 }

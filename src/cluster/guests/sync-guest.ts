@@ -102,8 +102,7 @@ async function syncAll(context: SyncContext, booted?: readonly DiskImage[]): Pro
     problem('copy its UEFI variables and TPM state to the other nodes', firmware.notPublished),
     problem('synchronize its snapshot metadata', snapshots),
   ];
-  // If firmware state was never recorded, for example because the coordinator runs an earlier release, a failure to
-  // publish it causes only a warning.
+  // If firmware state was never recorded, a failure to publish it causes only a warning.
   const hasFirmwareRecord = guestRecord(context.ledger(), guest, 'firmware') !== undefined;
   const error = definition.notPublished ?? (hasFirmwareRecord ? firmware.notPublished : undefined);
   const unrecorded = ranLast ? problem(`get its newest state from ${nodeName}`, error) : undefined;

@@ -79,8 +79,6 @@ export async function detachSnapshots(context: SyncContext): Promise<string | un
   const local = await readSnapshots(virsh, guest);
   // libvirt itself refuses the migration if snapshots remain.
   if (local instanceof Error || !local.some(({ kind }) => kind === 'snapshot')) return undefined;
-  if ((await context.peers.outdated()).length > 0)
-    return 'a node runs a version of Picket that cannot restore its snapshots. Upgrade all nodes, or use picket relocate';
   if (guestRecord(context.ledger(), guest, 'snapshots')?.digest !== checksum(JSON.stringify(local)))
     return 'the cluster has not recorded its snapshots yet';
   await context.baselines.update(guest, { snapshots: undefined });

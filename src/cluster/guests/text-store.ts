@@ -40,7 +40,7 @@ const GRACE: Millis = 60_000;
 
 export function createTextStore(deps: TextStoreDeps): TextStore {
   const { files, clock } = deps;
-  // libvirt's hook and earlier releases read the definitions, so nothing else may be in their directory.
+  // libvirt's hook reads the definitions, so nothing else may be in their directory.
   const definitions = `${deps.directory}/definitions`;
   const state = `${deps.directory}/state`;
   const pathOf = (part: Part, digest: string): string =>

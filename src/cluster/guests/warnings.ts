@@ -6,7 +6,6 @@ import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
-import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
 import { hasManagedSave } from '#src/preflight/guests/host-bound-state.ts';
 import { definitionFile } from '#src/preflight/guests/local-definition.ts';
 import { correctedFile } from './start-check.ts';
@@ -15,7 +14,7 @@ import type { SyncResult } from './sync-guest.ts';
 import { outdatedDisks } from './sync-rules.ts';
 import type { SynchronizerDeps } from './synchronizer.ts';
 
-export interface GuestWarningsDeps extends Pick<NodeContext, 'config' | 'nodeName'> {
+export interface GuestWarningsDeps extends Pick<NodeContext, 'config'> {
   /** Sets or clears a persistent warning for this node. */
   readonly warn: (about: string, warning: Condition | undefined) => void;
 }
@@ -54,9 +53,6 @@ export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['
       correctedFile(file.xml, local.definition, usageRecord(context.ledger(), guest)) !== undefined
     )
       found.push(condition('guest.file-outdated', { guest, path: file.file }));
-    const nodes = (await context.peers.outdated()).map(deps.nodeName);
-    if (nodes.length > 0 && firmwarePaths(local.live).length > 0)
-      found.push(condition('guest.peer-outdated', { guest, nodes }));
     return found;
   }
 

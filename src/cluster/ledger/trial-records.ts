@@ -18,7 +18,7 @@ export const GuestTrial = object({
 
 export type TrialsRecord = Infer<typeof TrialsRecord>;
 export const TrialsRecord = object({
-  /** The record does not apply to a later daemon, which may be of an earlier release. */
+  /** The record does not apply to a later daemon. */
   incarnation: object({ boot: text(), count: number() }),
   guests: list(GuestTrial),
 });
@@ -35,23 +35,16 @@ export function lastTrials(ledger: Ledger, node: NodeId): TrialsRecord | undefin
   return TRIALS_RECORD.read(value);
 }
 
-/** Undefined for a member that has just started, or that runs an earlier release. */
+/** Undefined for a member that has just started. */
 export function trialsOf(ledger: Ledger, { id, incarnation }: Member): readonly GuestTrial[] | undefined {
   const record = lastTrials(ledger, id);
   return record !== undefined && sameIncarnation(record.incarnation, incarnation) ? record.guests : undefined;
 }
 
-/** A coordinator of an earlier release has no record of its own, and does not store those of the other members. */
-export function storesTrials(ledger: Ledger, view: View | undefined): boolean {
-  const coordinator = view?.members.find(({ id }) => id === view.epoch.proposer);
-  return coordinator !== undefined && trialsOf(ledger, coordinator) !== undefined;
-}
-
-/** The results of the members that publish them. They are empty while the coordinator would not store their updates. */
+/** The results of each member. */
 export function clusterTrials(
   ledger: Ledger,
   view: View | undefined,
 ): ReadonlyMap<NodeId, readonly GuestTrial[]> {
-  const members = storesTrials(ledger, view) ? (view?.members ?? []) : [];
-  return new Map(members.map((member) => [member.id, trialsOf(ledger, member) ?? []]));
+  return new Map(view?.members.map((member) => [member.id, trialsOf(ledger, member) ?? []]));
 }

@@ -19,7 +19,6 @@ import type { ProbeFinding } from '#src/cluster/base/probe-report.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import type { DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
 import { CLUSTER_ID, DIFFERENCES, isBackupKey, isWebKey } from '#src/cluster/ledger/reporting-keys.ts';
-import type { GuestTrial } from '#src/cluster/ledger/trial-records.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import type { EventScope } from '#src/conditions/events/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -90,8 +89,6 @@ interface OwnMethods {
   readonly metrics: { readonly render: HandlersOf<'metrics'> };
   readonly notifications: object;
   readonly trials: {
-    /** This node's results, as they are published. */
-    results(): readonly GuestTrial[];
     /** Checks the guests for doctor or `picket guest add`, and publishes the results of the managed ones. */
     fits(question: FitQuestion): Promise<HostFits>;
   };

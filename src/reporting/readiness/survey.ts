@@ -47,8 +47,6 @@ export interface SurveyInput {
   readonly ledger: Ledger;
   readonly agents: AgentRegistry;
   readonly ports: Pick<NodeContext, 'clock' | 'log'>;
-  /** This node's own results, which apply while the coordinator runs a release that does not store them. */
-  readonly ownTrials?: readonly [node: NodeId, results: readonly GuestTrial[]];
 }
 
 export interface Survey extends Pick<SurveyInput, 'config' | 'ports'> {
@@ -78,15 +76,14 @@ export function fixedBy({ text, steps }: Advice): Pick<Cause, 'fix' | 'steps'> {
 }
 
 export function createSurvey(input: SurveyInput): Survey {
-  const { config, view, ledger, agents, ports, ownTrials } = input;
+  const { config, view, ledger, agents, ports } = input;
   const now = ports.clock.wall();
   const members = new Map(view.members.map((member) => [member.id, surveyMember(member, input)]));
   const entry = (service: ServiceConfig): ServiceEntry =>
     serviceEntry(ledger, service.id) ?? newEntry(service, now);
 
   const full = fullStorage(input);
-  const stored = clusterTrials(ledger, view);
-  const trials = stored.size === 0 && ownTrials !== undefined ? new Map([ownTrials]) : stored;
+  const trials = clusterTrials(ledger, view);
   const guests = guestsOf(config);
   const byService = new Map(
     [...trials].map(([node, all]) => [node, Map.groupBy(all, ({ guest }) => guests.get(guest)?.service)]),
@@ -124,7 +121,7 @@ export function createSurvey(input: SurveyInput): Survey {
 
   /** This includes a guest whose migration to the node has failed, until a trial shows whether it could start there. */
   function untried(id: NodeId, service: ServiceConfig): Cause | undefined {
-    // A failed or unknown trial normally has a finding, but the first release does not store findings.
+    // A failed or unknown trial normally has a finding, but the finding is stored separately and may come later.
     const open = trialsOn(id, service).find(({ state }) => state !== 'proven' && state !== 'unsupported');
     if (open === undefined) return undefined;
     const node = nameOfNode(config.nodes, id);
@@ -132,9 +129,8 @@ export function createSurvey(input: SurveyInput): Survey {
     return { kind: 'host', node, text, pending: true };
   }
 
-  /** An earlier release may not publish or store these figures, but one that publishes trial results does. */
   function unmeasured(id: NodeId, service: ServiceConfig): Cause | undefined {
-    if (!stored.has(id) || trialsOn(id, service).length === 0) return undefined;
+    if (trialsOn(id, service).length === 0) return undefined;
     const { capacityMiB, needs = {} } = members.get(id)?.memory ?? {};
     if (capacityMiB !== undefined && (needs[service.id] ?? 0) > 0) return undefined;
     const node = nameOfNode(config.nodes, id);

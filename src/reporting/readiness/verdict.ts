@@ -19,7 +19,7 @@ import { type Cause, createSurvey, fixedBy, type SurveyInput } from './survey.ts
 import { isRunning, suspendedBy, takeover } from './takeover.ts';
 
 /** What this node knows in addition to the ledger. */
-export interface Observations extends Pick<SurveyInput, 'ownTrials'> {
+export interface Observations {
   /** The members that cannot get the witness's vote. */
   readonly withoutWitness: readonly NodeId[];
   /** See WitnessAnswer.diskFault. */

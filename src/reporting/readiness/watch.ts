@@ -3,9 +3,7 @@ import type { NodeReadiness, Readiness } from '#src/api/types/readiness.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import type { GuestTrial } from '#src/cluster/ledger/trial-records.ts';
 import { readinessSummary } from '#src/conditions/readiness.ts';
-import { guestsOf } from '#src/config/guests.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import type { Member, NodeId, View } from '#src/membership/types.ts';
 import type { Part, PartContext } from '../part.ts';
@@ -56,10 +54,6 @@ export function createReadinessWatch(deps: PartContext): Part<'readiness'> {
     return heartbeat?.configVersion === config().version ? undefined : 'uses another version of cluster.xml';
   }
 
-  function unknownTrials(): readonly GuestTrial[] {
-    return [...guestsOf(config()).keys()].map((guest) => ({ guest, state: 'unknown' }));
-  }
-
   function observe(view: View): Observations {
     const ids = view.members.map(({ id }) => id);
     const leaving = core.leavers;
@@ -74,7 +68,6 @@ export function createReadinessWatch(deps: PartContext): Part<'readiness'> {
         const state = unsettled(id, leaving);
         return state === undefined ? [] : [[id, state] as const];
       }),
-      ownTrials: [self, deps.use('trials', (trials) => trials.results()) ?? unknownTrials()],
       isEarly: clock.now() - renewedAt < EXPECTED_WITHIN_MS,
     };
   }

@@ -162,7 +162,7 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
     return found;
   };
 
-  const methods: Part<'trials'>['methods'] = { results: standby.results, fits };
+  const methods: Part<'trials'>['methods'] = { fits };
   if (context.hasLibvirt !== true) return { methods };
   return {
     methods,

@@ -20,7 +20,6 @@ async function warningsOn(nodeName: string, definition: string, live?: string): 
   const codes: string[] = [];
   const polled = createGuestWarnings({
     config: () => CONFIG as never,
-    nodeName: String,
     warn: (_about, warning) => void codes.push(warning?.code ?? ''),
   });
   const context = {
@@ -34,7 +33,6 @@ async function warningsOn(nodeName: string, definition: string, live?: string): 
     virsh: async () => ({ kind: 'done', stdout: '' }),
     ports: { files: { stat: async () => undefined } },
     baselines: { replacedPath: () => '' },
-    peers: { outdated: async () => [] },
   };
   polled('g', {
     context: context as never,

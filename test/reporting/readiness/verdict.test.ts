@@ -260,38 +260,9 @@ test.each<readonly [string, Situation, string]>([
   ['a passed trial start', { services: [GUEST], records: tried({}) }, 'ready'],
   ['a pending trial start', { services: [GUEST], records: tried({ state: 'pending' }) }, 'checking: host'],
   [
-    'a pending trial start whose end a coordinator of an earlier release would not store',
-    { services: [GUEST], records: { ...tried({ state: 'pending' }), 'trials:1': null } },
-    'ready',
-  ],
-  [
-    'a pending trial start on the coordinator, while its peer runs an earlier release',
-    {
-      services: [GUEST],
-      records: { ...tried({ state: 'pending' }), 'trials:1': null },
-      input: { view: view(3, 2, 1, 2) },
-    },
+    'a failed trial start without a finding',
+    { services: [GUEST], records: tried({ state: 'failed' }) },
     'checking: host',
-  ],
-  [
-    'a pending trial start on this node, while the coordinator runs an earlier release',
-    { services: [GUEST], input: { ownTrials: [2, [{ guest: 'g', state: 'pending' }]] } },
-    'checking: host',
-  ],
-  [
-    'a failed trial start whose finding the coordinator does not store',
-    { services: [GUEST], input: { ownTrials: [2, [{ guest: 'g', state: 'failed' }]] } },
-    'checking: host',
-  ],
-  [
-    'no memory figures, while the coordinator runs an earlier release',
-    { services: [GUEST], input: { ownTrials: [2, [{ guest: 'g', state: 'proven' }]] } },
-    'ready',
-  ],
-  [
-    'no memory figures from a standby that runs an earlier release',
-    { services: [GUEST], records: { ...tried({}, null), 'trials:2': null } },
-    'ready',
   ],
   ['no memory figures', { services: [GUEST], records: tried({}, null) }, 'checking: host'],
   [
