@@ -43,6 +43,8 @@ export function createMissingDaemons(
   const peers = new Map<NodeId, Signs>();
   const keepers = new Map<NodeId, string>();
   const daemons = new Map<NodeId, { readonly last: Heartbeat; readonly heardAt: Millis }>();
+  /** Since when each daemon has been leaving without a view. One that resumes after a stall may still rejoin to leave. */
+  const leavingAlone = new Map<NodeId, Millis>();
   const respondedAt = new Map<string, Millis>();
   const began = now();
 
@@ -55,7 +57,8 @@ export function createMissingDaemons(
     void peers.set(peer, { boot, aliveAt: now(), missingAt: now() });
 
   function includes(peer: NodeId, boot: string | undefined): boolean {
-    if (hasGivenUp(daemons.get(peer)?.last)) return false;
+    const isStopping = now() - (leavingAlone.get(peer) ?? Infinity) >= deadtime;
+    if (isStopping || hasGivenUp(daemons.get(peer)?.last)) return false;
     const signs = current(peer);
     // A daemon that has returned gets as long to rejoin as at startup.
     return signs !== undefined && signs.boot === boot && now() - signs.missingAt < 2 * initdead;
@@ -69,6 +72,8 @@ export function createMissingDaemons(
       // A daemon that keeps crashing may restart too quickly for a report of a closed port.
       const hasRestarted = before !== undefined && daemons.get(sender)?.last.incarnation.count !== count;
       daemons.set(sender, { last, heardAt: now() });
+      if (last.state !== 'leaving' || last.view !== undefined) leavingAlone.delete(sender);
+      else if (!leavingAlone.has(sender)) leavingAlone.set(sender, now());
       const cannotRejoin = unwritable === true && includes(sender, boot);
       if (hasRestarted || cannotRejoin) missing(sender, boot);
       else peers.set(sender, { boot, aliveAt: now(), missingAt: before?.missingAt ?? -Infinity });
@@ -91,13 +96,7 @@ export function createMissingDaemons(
   };
 }
 
-/** Whether the daemon reported that its services no longer work, or that it is stopping them without a view. */
+/** Whether the daemon reported that its services no longer work. */
 function hasGivenUp(last: Heartbeat | undefined): boolean {
-  const { state, view, contained, servesNothing } = last ?? {};
-  return (
-    state === 'left' ||
-    (state === 'leaving' && view === undefined) ||
-    contained === true ||
-    servesNothing === true
-  );
+  return last?.state === 'left' || last?.contained === true || last?.servesNothing === true;
 }

@@ -78,19 +78,21 @@ export function createSparing(deps: SparingDeps): (node: NodeId) => string | und
 
   const canStart = (service: ServiceConfig): boolean => targetsOf(service).length > 0;
 
-  /** DRBD suspends a Primary that loses its peer, until one of the copies has been outdated. */
-  function hasLostPeerCopy(member: NodeId, service: ServiceConfig): boolean {
+  /** Returns the resource whose copy on that member is usable, but disconnected. */
+  function disconnectedCopy(member: NodeId, service: ServiceConfig): string | undefined {
     const { start, copy } = deps.unready(member, service);
-    if (start !== undefined || copy?.fault !== 'disconnected') return false;
-    const mark = copyRecordOf(deps.ledger(), member, copy.resource)?.diverged;
-    return mark === undefined || mark.isPending === true;
+    return start === undefined && copy?.fault === 'disconnected' ? copy.resource : undefined;
   }
 
+  /** DRBD suspends a Primary that loses its peer, until one of the copies has been outdated. A diskless Primary has no data. */
   function isSuspended(service: ServiceConfig, node: NodeId): boolean {
     const owner = ownerOf(service);
-    if (members.includes(owner))
-      return hasLostPeerCopy(owner, service) && isAllowedOn(service, config(), node);
-    return owner === node && members.some((id) => hasLostPeerCopy(id, service)) && canStart(service);
+    if (owner === node)
+      return members.some((id) => disconnectedCopy(id, service) !== undefined) && canStart(service);
+    const resource = members.includes(owner) ? disconnectedCopy(owner, service) : undefined;
+    if (resource === undefined || !isAllowedOn(service, config(), node)) return false;
+    const mark = copyRecordOf(deps.ledger(), owner, resource)?.diverged;
+    return mark === undefined || mark.isPending === true;
   }
 
   function isUnreachable(service: ServiceConfig, silent: readonly string[]): boolean {
