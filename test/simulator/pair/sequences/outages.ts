@@ -13,6 +13,7 @@ export type Obstacle =
   | 'lone-start'
   | 'possible-waiver'
   | 'unmonitored-guest'
+  | 'pinned-guest'
   | 'standby'
   | 'unwritable-disk'
   | 'no-daemon';
@@ -62,6 +63,8 @@ function obstacleOn(site: Site, device: Device, node: number): Obstacle | undefi
       ? !canStore(peer) && hasGuest
       : site.lan.forwards(peer.id === 1 ? 'host1' : 'host2');
     if (isInUse && isHidden) return 'unmonitored-guest';
+    // The only proof would be a fence that ends a working guest, which cannot run elsewhere.
+    if (needsFence && isHeard && site.world.bridges.reaches('service:pinned', peer.id)) return 'pinned-guest';
     // A restarted daemon cannot rule out that the peer has connected to a running copy since it was fenced.
     const isUnobserved = stayedUp && !history.hasMetPeer(node);
     // A host whose daemon responds renews its lease.
