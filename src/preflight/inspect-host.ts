@@ -1,7 +1,7 @@
 /** Inspects picketd's unit, the clock and the disks for `picket doctor`. Has no side effects and never hangs. */
 import { probedAddress, probeProgram } from '#src/agents/mapped/duplicate-address.ts';
-import type { ClockFacts, DiskFacts, HostFacts, MissingProbe, UnitFacts } from '#src/api/types/host-facts.ts';
-import type { Clock, Commands, Files, Millis } from '#src/base/ports.ts';
+import type { ClockFacts, DiskFacts, HostFacts, MissingProbe } from '#src/api/types/host-facts.ts';
+import type { Clock, Commands, Files } from '#src/base/ports.ts';
 import { readDistribution } from '#src/conditions/packages.ts';
 import type { Area } from '#src/conditions/types.ts';
 import { BACKUP_SETTINGS, hasUnsafeRetention } from '#src/config/backup-recipes.ts';
@@ -10,14 +10,13 @@ import { startOrder } from '#src/config/resources/order.ts';
 import { type AskPorts, answerOf, ask } from './ask-host.ts';
 import { backingDisksHere } from './drbd/backing-disks.ts';
 import { sharedVolumes } from './lockspaces/volume-sizes.ts';
-import { isActive, isEnabled, propertiesOf, unitStates } from './unit-states.ts';
+import { isActive, ownUnit, propertiesOf, unitStates } from './unit-states.ts';
 
 export interface InspectPorts extends AskPorts {
   readonly clock: Pick<Clock, 'wall'>;
   readonly files: Pick<Files, 'read' | 'stat' | 'list'>;
 }
 
-export const UNIT = 'picket.service';
 /** Time synchronization units, each with the command that corrects the clock immediately. */
 const TIME_KEEPERS: readonly (readonly [unit: string, fix: readonly string[]])[] = [
   ['chrony.service', ['chronyc', 'makestep']],
@@ -52,7 +51,7 @@ export async function inspectHost(
     return { clock: ports.clock, files: ports.files, commands: { run } };
   }
   const [unit, clock, disk, missingProbes, volumes, backingDisks] = await Promise.all([
-    unitHere(watched('daemon', 'systemd')),
+    ownUnit(watched('daemon', 'systemd')),
     clockHere(watched('clocks', 'the time service (timedatectl)')),
     diskHere(watched('disk', `the disk under ${state}`), state),
     findMissingProbes(ports, services),
@@ -76,23 +75,6 @@ export async function inspectHost(
     ...(backingDisks.length > 0 && { backingDisks }),
     silent,
     ...(silent.length > 0 && { silentAreas }),
-  };
-}
-
-async function unitHere(ports: InspectPorts): Promise<UnitFacts | undefined> {
-  const { clock, files } = ports;
-  const properties = 'LoadState,ActiveState,UnitFileState,NRestarts,StateChangeTimestampMonotonic';
-  const output = propertiesOf(await ask(ports, 'systemctl', ['show', `--property=${properties}`, UNIT]));
-  if (output['LoadState'] !== 'loaded') return undefined;
-  const uptime = await files.read('/proc/uptime').catch(() => undefined);
-  const upFor: Millis = Number.parseFloat(new TextDecoder().decode(uptime)) * 1_000;
-  const changed: Millis = Number(output['StateChangeTimestampMonotonic']) / 1_000;
-  const since = Math.round(clock.wall() - upFor + changed);
-  return {
-    state: output['ActiveState'] ?? '',
-    atBoot: isEnabled(output),
-    restarts: Number(output['NRestarts'] ?? 0) || 0,
-    since: changed > 0 && Number.isFinite(since) ? since : null,
   };
 }
 

@@ -4,6 +4,7 @@ import type { GatherReport } from '#src/api/types/report.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Drbd, Host, Log, Taps } from '#src/base/ports.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { HostCheck } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Monitor } from '#src/cluster/base/monitor.ts';
 import type { Actions, Core, Methods, Notice, PartName, Remote } from '#src/cluster/reporter/contract.ts';
@@ -13,6 +14,7 @@ import type { KeyProblem } from '#src/config/key-file.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
+import type { ExtraChecks, RequirementsResult } from '#src/preflight/service-fitness.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 
 /** The parts' own access to the host. A simulated host lacks most of the optional entries. */
@@ -35,6 +37,9 @@ export interface ReportingHost {
   readonly drbd?: Drbd;
   /** Inspects this host for `picket doctor`. Never rejects or hangs. */
   readonly inspectHost?: (services: readonly ServiceConfig[]) => Promise<HostFacts>;
+  readonly checkHost?: HostCheck;
+  /** Finds what this host lacks in order to start the services. Never rejects or hangs. */
+  readonly checkRequirements?: (config: ClusterConfig, extra: ExtraChecks) => Promise<RequirementsResult>;
   /** Lists the TCP ports that the resources need on this host. Never rejects. */
   readonly neededPorts?: (config: ClusterConfig) => Promise<readonly NeededPort[]>;
   readonly gatherReport?: GatherReport;

@@ -26,6 +26,13 @@ export const REGISTRY: { readonly [Name in PartName]: (context: PartContext) => 
       nodeName: context.nodeName(context.self),
       conditions: () => context.status().conditions ?? [],
     }),
+  host: ({ checkHost, checkRequirements, config }) => ({
+    methods: {
+      problems: async (what) => checkHost?.(what, config().services) ?? [],
+      unmet: async (extra, next = config()) =>
+        checkRequirements?.(next, extra) ?? { unmet: [], timedOut: false },
+    },
+  }),
   trials: createTrials,
   io: createIoWatch,
   verify: createVerification,

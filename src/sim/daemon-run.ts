@@ -213,6 +213,7 @@ export async function runDaemon(
     reboot: parts.reboot,
     exit: parts.exit,
     canPowerOff: true,
+    hasHostChecks: parts.hostCheckOf !== undefined,
     ...(parts.hostCheckOf && { checkHost: parts.hostCheckOf(self.id) }),
     ...parts.inspectedOf?.(self.id),
     checkRequirements: simulatedRequirements(self.id, parts.isUnitMissing),

@@ -1,9 +1,9 @@
 /** The systemd units of simulated hosts. Each service has one, which the real check finds missing if a fault removes it. */
 import type { Commands } from '#src/base/ports.ts';
-import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import { WHOLE_FILE } from '#src/preflight/places.ts';
 import { checkRequirements } from '#src/preflight/service-fitness.ts';
+import type { ReportingHost } from '#src/reporting/part.ts';
 
 export function unitOf(service: string): string {
   return `${service.slice(service.indexOf(':') + 1)}.service`;
@@ -13,7 +13,7 @@ export function unitOf(service: string): string {
 export function simulatedRequirements(
   node: number,
   lacks: (service: string) => boolean,
-): NonNullable<NodeDeps['checkRequirements']> {
+): NonNullable<ReportingHost['checkRequirements']> {
   return (config) => {
     const services = config.services.filter((service) => mayRunOn(service, config, node));
     const missing = services.filter(({ id }) => lacks(id)).map(({ id }) => unitOf(id));

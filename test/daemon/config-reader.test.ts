@@ -1,7 +1,8 @@
 /** A long cluster.xml is parsed in a worker thread, with the same result as in the daemon's main thread. */
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { complete, parse, readForHost } from '#src/apps/daemon/config-reader.ts';
+import { complete, parse } from '#src/apps/daemon/config-reader.ts';
+import { readForHost } from '#src/apps/daemon/host-check.ts';
 import { questionsFor } from '#src/apps/daemon/host-text.ts';
 import { readConfig } from '#src/apps/daemon/read-config.ts';
 

@@ -11,7 +11,7 @@ import { createClock } from '#src/host/clock.ts';
 import { errorCode } from '#src/host/host-error.ts';
 import { programFile } from '#src/host/installation.ts';
 import { joinSlices, type Slices } from '#src/host/sliced-copy.ts';
-import { type ForHost, type HostText, questionsFor } from './host-text.ts';
+import type { HostText } from './host-text.ts';
 import { type ConfigText, readConfig } from './read-config.ts';
 
 /** A file up to this length is first tried on the main thread, because starting a thread takes longer. */
@@ -45,15 +45,12 @@ export async function readAtStart(task: ConfigText): Promise<ReadFile> {
   return task.text.length <= SHORT ? readConfig(task) : orProblem(task, await inThread<ReadFile>(task));
 }
 
-/** See {@link questionsFor}. Never rejects. */
-export async function readForHost(task: HostText): Promise<ForHost> {
-  const found = await run('host', task, () => questionsFor(task));
-  return typeof found === 'string' ? { problems: [] } : found;
-}
-
 /** Never rejects. */
 async function read(task: ConfigText): Promise<ReadFile> {
-  return orProblem(task, await run(task.restore?.isNew ? 'draft' : 'version', task, () => readConfig(task)));
+  return orProblem(
+    task,
+    await runTask(task.restore?.isNew ? 'draft' : 'version', task, () => readConfig(task)),
+  );
 }
 
 function orProblem({ name }: ConfigText, found: ReadFile | string): ReadFile {
@@ -61,7 +58,8 @@ function orProblem({ name }: ConfigText, found: ReadFile | string): ReadFile {
   return { configuration: undefined, problems: [`${name}: cannot parse the file: ${found}`] };
 }
 
-async function run<Found extends object>(
+/** Runs `work` here if that is quick, and otherwise the same task in config-thread.ts. A string is an error message. */
+export async function runTask<Found extends object>(
   kind: string,
   task: ConfigText | HostText,
   work: () => Found,

@@ -1,9 +1,8 @@
-/** Runs the host checks in the daemon, on request and periodically. */
+/** Runs the host checks in the reporter, on request and periodically. */
 import { agents } from '#src/agents/registry.ts';
 import type { Host } from '#src/base/ports.ts';
 import { mapInSlices } from '#src/base/time-slices.ts';
 import type { HostCheck } from '#src/cluster/base/configuration.ts';
-import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { HOST_CHECK_MS } from '#src/cluster/config/host-check.ts';
 import type { ClusterConfig, ConfigProblem } from '#src/config/model.ts';
 import { createProblems } from '#src/config/reading/problems.ts';
@@ -14,7 +13,9 @@ import { serviceRequirements } from '#src/preflight/collect-requirements.ts';
 import { WHOLE_FILE } from '#src/preflight/places.ts';
 import type { Requirement } from '#src/preflight/requirements.ts';
 import { checkRequirements } from '#src/preflight/service-fitness.ts';
-import { readForHost } from './config-reader.ts';
+import type { ReportingHost } from '#src/reporting/part.ts';
+import { runTask } from './config-reader.ts';
+import { type ForHost, type HostText, questionsFor } from './host-text.ts';
 
 export interface HostCheckOptions {
   /** Name of this host's node in cluster.xml. */
@@ -22,6 +23,12 @@ export interface HostCheckOptions {
   readonly runDirectory: string;
   /** Path of this host's own cluster.xml. */
   readonly path: string;
+}
+
+/** See {@link questionsFor}. Never rejects. */
+export async function readForHost(task: HostText): Promise<ForHost> {
+  const found = await runTask('host', task, () => questionsFor(task));
+  return typeof found === 'string' ? { problems: [] } : found;
 }
 
 export function createHostCheck(
@@ -50,7 +57,7 @@ export function createHostCheck(
 export function createRequirementsCheck(
   ports: AskPorts & Pick<Host, 'clock'>,
   node: number,
-): NonNullable<NodeDeps['checkRequirements']> {
+): NonNullable<ReportingHost['checkRequirements']> {
   const known = new WeakMap<ClusterConfig, Promise<readonly (readonly Requirement[])[]>>();
   return async (config, extra) => {
     const requirements =

@@ -9,10 +9,9 @@ import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
 import type { GuestInterface } from '#src/libvirt/guest-interfaces.ts';
 import type { MembershipDeps } from '#src/membership/membership-types.ts';
 import type { Incarnation } from '#src/membership/types.ts';
-import type { ExtraChecks, RequirementsResult } from '#src/preflight/service-fitness.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
-import type { Configuration, ConfigurationSource, HostCheck } from './configuration.ts';
+import type { Configuration, ConfigurationSource } from './configuration.ts';
 import type { EventLog } from './event-log.ts';
 
 export interface NetworkedGuest {
@@ -75,9 +74,8 @@ export interface NodeDeps
    * that the daemon uses.
    */
   readonly configuration: ConfigurationSource;
-  readonly checkHost?: HostCheck;
-  /** Finds what this host lacks in order to start the services; absent if unsupported. Never rejects or hangs. */
-  readonly checkRequirements?: (config: ClusterConfig, extra: ExtraChecks) => Promise<RequirementsResult>;
+  /** False on a simulated host that has nothing to check for a new cluster.xml. */
+  readonly hasHostChecks?: boolean;
   /** The slowest recent write to the state directory, for `picket doctor`. */
   readonly slowestWrite?: () => HostFacts['slowest'];
   /** After repeated crashes, the monitors that only give advice do not run. */

@@ -57,7 +57,7 @@ export interface Change {
   readonly members: readonly NodeId[];
 }
 
-/** Returns the reasons why a change would certainly take down a running service. The hosts are checked only if necessary. */
+/** Returns the reasons why a change would take down a running service. The hosts are checked only if necessary. */
 export async function outageReasons(
   { active, next, ledger, agents, members }: Change,
   checkHosts: () => Promise<readonly ConfigNodeCheck[]>,
@@ -83,14 +83,15 @@ export async function outageReasons(
       ([id]) => id === owner || standbyDirective(ledger, id) === undefined,
     );
     const findings = startObstacles(delta, owner, next, new Map(available));
-    const remedy = advise`${delta.service} is running, and no node could start its new definition. Correct the file or the hosts. To apply the change anyway, first run ${picket('disable', delta.service)}`;
+    const doubt = available.some(([, { reason }]) => reason !== null) ? 'is known to be able to' : 'could';
+    const remedy = advise`${delta.service} is running, and no node ${doubt} start its new definition. Correct the file or the hosts. To apply the change anyway, first run ${picket('disable', delta.service)}`;
     return findings.length === 0 ? [] : [...findings, remedy.text];
   });
 }
 
 /**
  * Returns the findings that show that no member could start the changed definition of a service that is running on
- * `owner`. The result is empty in case of doubt, for example if a member has not responded.
+ * `owner`. A host that could not be checked is no alternative, so a failed reporter never lets an outage pass.
  */
 function startObstacles(
   { service: id, start }: ServiceDelta,
@@ -113,6 +114,10 @@ function startObstacles(
       ...check,
       problems: (check.problems ?? []).filter(isJudged),
     }));
-  const isCertain = checks.has(owner) && found.every(({ problems }) => problems.length > 0);
-  return isCertain ? findingLines(found) : [];
+  const isBlocked = found.every(({ problems, reason }) => problems.length > 0 || reason !== null);
+  if (!checks.has(owner) || !isBlocked) return [];
+  const unchecked = found.flatMap(({ node, reason }) =>
+    reason === null ? [] : `cannot check ${node}: ${reason}`,
+  );
+  return [...findingLines(found), ...unchecked];
 }

@@ -20,10 +20,11 @@ import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { retiredServices, withRetired } from '#src/cluster/ledger/retired.ts';
 import { nodesToUpgrade } from '#src/cluster/ledger/upgrade.ts';
+import type { Supervisor } from '#src/cluster/reporter/supervisor.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { withoutImplied } from '#src/config/implied.ts';
-import type { ClusterConfig, ConfigProblem, NodeConfig, ServiceConfig } from '#src/config/model.ts';
+import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { redactingAgents } from '#src/config/secrets/redacting-agents.ts';
 import { createRedactor, type Redactor } from '#src/config/secrets/redactor.ts';
@@ -50,9 +51,10 @@ import { configWaits } from './status.ts';
 export interface ConfigManagerDeps extends Pick<NodeContext, 'membership' | 'nextChange'> {
   readonly node: Pick<
     NodeDeps,
-    'self' | 'incarnation' | 'configuration' | 'agents' | 'ports' | 'log' | 'runDirectory' | 'checkHost'
+    'self' | 'incarnation' | 'configuration' | 'agents' | 'ports' | 'log' | 'runDirectory' | 'hasHostChecks'
   >;
   readonly rpc: () => ClusterRpc;
+  readonly reports: Pick<Supervisor, 'part'>;
   readonly use: LocalConfigDeps['use'];
   /** Repeats the host checks of the readiness. */
   readonly recheck: () => Promise<void>;
@@ -76,8 +78,6 @@ export interface ConfigManager extends HandlersOf<'config'> {
   readonly handlers: CallHandlers<'look' | 'fetch' | 'prepare' | 'check'>;
   /** Like `push`, but does not report missing prerequisites for new resources on the members' hosts. */
   apply(command: ConfigPushCommand): Promise<ConfigPushResult>;
-  /** Undefined if this daemon cannot check its host. */
-  checkHost(what: TextToCheck): Promise<readonly ConfigProblem[] | undefined>;
   /** Starts the checks of these hosts, by default of all. None rejects. */
   checkAll(what: TextToCheck, nodes?: readonly NodeConfig[]): readonly Promise<ConfigNodeCheck>[];
   readonly digest: string;
@@ -91,7 +91,7 @@ export interface ConfigManager extends HandlersOf<'config'> {
 }
 
 export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
-  const { agents, log, configuration: source } = deps.node;
+  const { agents, log, configuration: source, hasHostChecks = true } = deps.node;
   const { clock } = deps.node.ports;
   const nodeName = deps.node.self.name;
   const self: Member = { id: deps.node.self.id, incarnation: deps.node.incarnation };
@@ -215,13 +215,6 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     return nodes.map((node) => checkOn(deps.rpc(), node, what));
   }
 
-  /** A full check also updates the readiness, so that status immediately agrees with its result. */
-  async function checkHost(what: TextToCheck): Promise<readonly ConfigProblem[] | undefined> {
-    const found = deps.node.checkHost?.(what, localConfig.config.services);
-    if (what.only === undefined) await deps.recheck();
-    return found;
-  }
-
   async function push(given: ConfigPushCommand): Promise<ConfigPushResult> {
     const command = await complete(given);
     if ('ok' in command) return command;
@@ -256,7 +249,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
       const ledger = (): Ledger => membership().agreement.ledger;
       configCoordinator = createConfigCoordinator({
         ...parts,
-        checkHosts: deps.node.checkHost && ((what) => Promise.all(checkAll(what))),
+        checkHosts: hasHostChecks ? (what) => Promise.all(checkAll(what)) : undefined,
         self: self.id,
         view,
         localConfig,
@@ -313,7 +306,14 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
           return { problems: [`${nodeName}: not the coordinator of the active view`] };
         return { problems: await localConfig.prepare(text, digest) };
       },
-      check: async (what) => ({ problems: await checkHost(what) }),
+      async check(what) {
+        // A full check also updates the readiness, so that status immediately agrees with its result.
+        const [problems] = await Promise.all([
+          deps.reports.part('host').problems(what),
+          what.only === undefined && deps.recheck(),
+        ]);
+        return { problems };
+      },
     },
     apply: push,
     restore: (command) =>
@@ -364,7 +364,6 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
         outdated: outdated(next.configuration?.config),
       });
     },
-    checkHost,
     checkAll,
     async check(text, name) {
       const others = localConfig.config.nodes.filter(({ id }) => id !== self.id);
@@ -374,7 +373,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     recheck: deps.recheck,
     async push(command) {
       // Only the coordinator runs the host checks. Other members forward the push to it.
-      if (configCoordinator === undefined || deps.node.checkHost === undefined) return push(command);
+      if (configCoordinator === undefined || !hasHostChecks) return push(command);
       const { text, name = 'cluster.xml' } = command;
       const checks = checkAll({ text, name, only: 'new' });
       return withHostFindings(push(command), checks, clock);

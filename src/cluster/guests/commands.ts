@@ -21,7 +21,6 @@ import { askMembers } from '#src/cluster/base/ask-members.ts';
 import { CALLS, type CallHandlers } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { DiskManager } from '#src/cluster/disks/manager.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import type { Supervisor } from '#src/cluster/reporter/supervisor.ts';
@@ -58,7 +57,6 @@ export interface GuestCommandsDeps
   readonly fitsHere: (question: FitQuestion) => Promise<HostFits>;
   readonly devices: Pick<DeviceCheck, 'amend'>;
   readonly disks: Pick<DiskManager, 'checker' | 'refresh'>;
-  readonly node: Pick<NodeDeps, 'checkHost'>;
   readonly storedDefinition: (guest: string) => Promise<string | undefined>;
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
   readonly ports: Pick<Host, 'clock' | 'commands'> & { readonly files: Pick<Files, 'read' | 'stat'> };
@@ -88,7 +86,11 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     const { services } = deps.config();
     if (!services.flatMap(startOrder).some(({ type }) => type === 'drbd')) return found;
     const { text } = deps.configManager().localConfig.current;
-    const problems = await deps.node.checkHost?.({ text, name: 'cluster.xml', only: 'drbd' }, services);
+    const problems = await deps.reports.query(
+      'host',
+      (part) => part.problems({ text, name: 'cluster.xml', only: 'drbd' }),
+      () => undefined,
+    );
     const hasFault = problems?.some((one) => one.severity === 'error' || one.preventsFailover) === true;
     await deps.reports.query(
       'diagnostics',

@@ -30,7 +30,8 @@ export interface FitnessWatchDeps
   readonly boot: string;
   readonly config: () => ClusterConfig;
   readonly ledger: () => Ledger;
-  readonly check: (config: ClusterConfig, extra: ExtraChecks) => Promise<RequirementsResult>;
+  /** Checks the active configuration by default. Undefined if the reporter does not answer. */
+  readonly check: (extra: ExtraChecks, config?: ClusterConfig) => Promise<RequirementsResult | undefined>;
   readonly redact: (text: string) => string;
   readonly nextChange: () => Promise<unknown>;
 }
@@ -47,8 +48,6 @@ export interface FitnessWatch {
   refresh(): Promise<void>;
   /** The findings that this node would publish with that configuration. */
   predict(config: ClusterConfig): Promise<FitnessRecord>;
-  /** Replaces `start` while the core runs alone. Otherwise the record of the previous daemon would still apply. */
-  publishUnknown(): void;
   /** Replaces the findings about the storage of a guest. */
   storageChecked(guest: string, findings: readonly FitnessFinding[]): void;
   /** Replaces all findings of the standby checks. */
@@ -66,7 +65,7 @@ const CONFIRM_MS: Millis = 3_000;
 const LONGEST_INTERVAL_MS: Millis = 10 * 60_000;
 const STORED_WITHIN_MS: Millis = 2_000;
 const NAMES_SHOWN = 3;
-/** A single timeout may only mean that the host was busy. */
+/** A single timeout may only mean that the host was busy, or that the reporter was restarting. */
 const TOLERATED_TIMEOUTS = 1;
 const TIMED_OUT: FitnessFinding = {
   prevents: 'start',
@@ -81,7 +80,8 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
   const { self, boot, clock, nodeName: node } = deps;
   const storage = new Map<string, UnfitGuest>();
   let standby: readonly UnfitGuest[] = [];
-  let isOff = false;
+  /** The number of consecutive checks without an answer. */
+  let unanswered = 0;
   let seen: readonly Unmet[] | undefined;
   let confirmed: readonly Unmet[] | undefined;
   let record: FitnessRecord | undefined;
@@ -116,7 +116,7 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
     ]);
   }
 
-  function recordOf(config: ClusterConfig, unmet: readonly Unmet[]): FitnessRecord {
+  function recordOf(config: ClusterConfig, unmet: readonly Unmet[], isOff: boolean): FitnessRecord {
     const kept = guestsOf(config);
     const ofGuests = [...standby, ...storage.values()].flatMap(({ guest, findings }) => {
       const service = kept.get(guest)?.service;
@@ -134,8 +134,18 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
 
   function publish(): void {
     if (confirmed === undefined) return;
-    record = recordOf(deps.config(), confirmed);
+    record = recordOf(deps.config(), confirmed, unanswered > TOLERATED_TIMEOUTS);
     publisher.follow();
+  }
+
+  /** Replaces the earlier findings, including those of the previous daemon, because nothing would withdraw them. */
+  function retry(): void {
+    const isOff = ++unanswered > TOLERATED_TIMEOUTS;
+    if (isOff) {
+      [seen, confirmed] = [undefined, []];
+      publish();
+    }
+    timer = clock.after(isOff ? INTERVAL_MS : CONFIRM_MS, () => void check());
   }
 
   async function check(isRequested = false): Promise<void> {
@@ -143,8 +153,13 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
     const mine = ++run;
     // An expensive check is repeated while it has a finding, so that the repair is detected too.
     const failing = [...(confirmed ?? []), ...(seen ?? [])].map((one) => one.check);
-    const { unmet, timedOut } = await deps.check(deps.config(), isRequested ? 'all' : failing);
+    const result = await deps.check(isRequested ? 'all' : failing);
     if (run !== mine) return;
+    if (result === undefined) return retry();
+    const { unmet, timedOut } = result;
+    // After a pause of the checks, the record remains unknown until a result is confirmed.
+    if (unanswered > TOLERATED_TIMEOUTS) confirmed = undefined;
+    unanswered = 0;
     // A check that timed out does not prove that an earlier fault has been repaired.
     const found = timedOut ? withoutDuplicates([...(confirmed ?? []), ...unmet]) : withoutDuplicates(unmet);
     if ((isRequested || sameJson(found, seen)) && !sameJson(found, confirmed)) {
@@ -178,11 +193,9 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
       while (isRunning && record !== undefined && !isStored(record) && clock.now() < until)
         await deps.nextChange();
     },
-    predict: async (config) => recordOf(config, withoutDuplicates((await deps.check(config, 'all')).unmet)),
-    publishUnknown() {
-      isOff = true;
-      confirmed = [];
-      publish();
+    async predict(config) {
+      const result = await deps.check('all', config);
+      return recordOf(config, withoutDuplicates(result?.unmet ?? []), result === undefined);
     },
     storageChecked(guest, findings) {
       const current = findings.map(named);

@@ -14,17 +14,18 @@ import type { Millis } from '#src/base/ports.ts';
 import type { CallError } from '#src/cluster/base/call-error.ts';
 import type { MemberPreview } from '#src/cluster/base/call-schemas.ts';
 import type { CallHandlers, CallName, CallTo } from '#src/cluster/base/calls.ts';
+import type { TextToCheck } from '#src/cluster/base/configuration.ts';
 import type { EventLog } from '#src/cluster/base/event-log.ts';
 import type { ProbeFinding } from '#src/cluster/base/probe-report.ts';
-import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import type { DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
 import { CLUSTER_ID, DIFFERENCES, isBackupKey, isWebKey } from '#src/cluster/ledger/reporting-keys.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import type { EventScope } from '#src/conditions/events/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import type { ClusterConfig, ConfigProblem, NodeConfig } from '#src/config/model.ts';
 import type { PeerKeys } from '#src/membership/key-rotation.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
+import type { ExtraChecks, RequirementsResult } from '#src/preflight/service-fitness.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { NewGuest, ObstaclesByService, RebalancePlan } from './predictions.ts';
 import type { ResourcesInUse, StandbyInput, StandbyReport, SyncRound } from './standby.ts';
@@ -44,6 +45,7 @@ export const PARTS = {
   why: { feature: 'picket why', calls: ['explain'] },
   metrics: { feature: 'the metrics export', calls: [] },
   notifications: { feature: 'event notification', calls: [] },
+  host: { feature: 'the host check', calls: [] },
   trials: { feature: 'the guest check (trial starts)', calls: [] },
   io: { feature: "the monitoring of the guests' I/O", calls: [] },
   verify: {
@@ -88,6 +90,12 @@ interface OwnMethods {
   readonly why: { readonly why: HandlersOf<'why'>; readonly explainService: HandlersOf<'explain'> };
   readonly metrics: { readonly render: HandlersOf<'metrics'> };
   readonly notifications: object;
+  readonly host: {
+    /** Checks a cluster.xml against this host, within HOST_CHECK_MS. */
+    problems(what: TextToCheck): Promise<readonly ConfigProblem[]>;
+    /** Finds what this host lacks in order to start the services, by default those of the active configuration. */
+    unmet(extra: ExtraChecks, config?: ClusterConfig): Promise<RequirementsResult>;
+  };
   readonly trials: {
     /** Checks the guests for doctor or `picket guest add`, and publishes the results of the managed ones. */
     fits(question: FitQuestion): Promise<HostFits>;
@@ -163,8 +171,8 @@ export interface Actions {
   secrets(): readonly string[];
   peerKeys(): readonly PeerKeys[];
   slowestWrite(): HostFacts['slowest'];
-  /** A requested check also repeats the checks of the readiness. */
-  checkHost(isRequested: boolean): ReturnType<ConfigManager['checkHost']>;
+  /** See FitnessWatch.refresh. */
+  refreshFitness(): Promise<void>;
   /** See OwnWarnings.publish. */
   publishWarnings(): Promise<void>;
   /** For these three, see guests/standby-inputs.ts. */

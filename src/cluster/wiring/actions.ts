@@ -74,11 +74,7 @@ export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordin
     secrets: configManager.secrets,
     peerKeys: () => keysOfPeers(membership, parts.nodeName),
     slowestWrite: () => node.slowestWrite?.(),
-    async checkHost(isRequested) {
-      const { current, config } = configManager.localConfig;
-      const what = { text: current.text, name: 'cluster.xml' };
-      return isRequested ? configManager.checkHost(what) : node.checkHost?.(what, config.services);
-    },
+    refreshFitness: () => parts.watches.fitness.refresh(),
     publishWarnings: () => parts.watches.publishWarnings(),
     syncRounds: standbyInputs.rounds,
     standbyInputs: (guests) => standbyResults.swept().then(() => standbyInputs.of(guests)),

@@ -132,7 +132,10 @@ export function createHostWatch(deps: PartContext): HostWatch {
     interval: 30 * MINUTE,
     async read(isRequested) {
       const start = clock.now();
-      const problems = (await core.checkHost(isRequested)) ?? [];
+      const [problems = []] = await Promise.all([
+        deps.checkHost?.({ text: state.configText, name: 'cluster.xml' }, config().services),
+        isRequested && core.refreshFitness(),
+      ]);
       return { problems, isLate: clock.now() - start >= HOST_CHECK_MS };
     },
     problems: ({ problems }) => problems.map((problem) => failedCheck(node, problem)),

@@ -59,6 +59,22 @@ test.each([1, 2])('a push on node %i is refused until the service is disabled', 
   expect(await push(world, node, misspelled(world))).toMatchObject({ ok: true, problems });
 });
 
+test('without the host checks, only a change that restarts a running service is refused', async () => {
+  const world = await lackingOn([1, 2]);
+  for (const { daemon } of world.hosts) daemon?.breakParts(['host']);
+  expect(await push(world, 1, misspelled(world))).toMatchObject({
+    ok: false,
+    problems: [
+      expect.stringContaining('cannot check node1'),
+      expect.stringContaining('cannot check node2'),
+      expect.stringContaining('first run picket disable'),
+    ],
+  });
+  const added = nextVersion(world.config, 2, [...world.config.services, svc('new', res('other'))]);
+  expect(await push(world, 2, added)).toMatchObject({ ok: true });
+  expect(world.services.stops).toEqual([]);
+});
+
 test('the plan is refused before the question', async () => {
   const world = await lackingOn([1, 2]);
   const command = { text: configText(misspelled(world)), who: 'root', why: '', dryRun: true };

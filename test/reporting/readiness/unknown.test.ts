@@ -47,11 +47,12 @@ test('an unknown readiness is a warning with its cause and remedy', () => {
   expect(check(status).state).toBe('WARNING');
 });
 
-test('host checks that keep timing out are published as unknown, until one completes', async () => {
+test('host checks that keep timing out or get no answer are published as unknown, until one completes', async () => {
   vi.useFakeTimers({ now: 0 });
   onTestFinished(() => void vi.useRealTimers());
   let ledger = ledgerOf();
   let timedOut = false;
+  let isAnswered = true;
   let isReleased = false;
   let reports = 0;
   const watch = createFitnessWatch({
@@ -61,7 +62,7 @@ test('host checks that keep timing out are published as unknown, until one compl
     config: () => clusterConfig({ nodes: 2, services: [{ name: 'web' }] }),
     ledger: () => ledger,
     epoch: () => view(1, 1, 1, 2).epoch,
-    check: async () => ({ unmet: [], timedOut }),
+    check: async () => (isAnswered ? { unmet: [], timedOut } : undefined),
     redact: (text) => text,
     nextChange: async () => {},
     async sendReport({ service: key, reason }) {
@@ -89,6 +90,10 @@ test('host checks that keep timing out are published as unknown, until one compl
   expect(await after(30_000)).toBe(true);
   timedOut = false;
   expect(await after(60_000)).toBeUndefined();
+  isAnswered = false;
+  expect(await after(25_000)).toBe(true);
+  isAnswered = true;
+  expect(await after(25_000)).toBeUndefined();
 
   // A coordinator that drops the field writes the ledger for every report, so the reports must become rare.
   [timedOut, isReleased, reports] = [true, true, 0];
