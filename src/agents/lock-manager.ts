@@ -1,7 +1,11 @@
 /** Support for resources that use the kernel's lock manager (DLM), which either picketd or dlm_controld controls. */
-import { MANAGED_BY_CONTROLD, type Millis, pause, readTextOrEmpty } from '#src/base/ports.ts';
+import { type Millis, pause, readTextOrEmpty } from '#src/base/ports.ts';
 import type { Agent, Operation } from '#src/config/agent.ts';
 import { runProgram } from './environment.ts';
+
+/** A shell script that succeeds if dlm_controld (with corosync) manages the lock manager, or is enabled to do so. */
+export const MANAGED_BY_CONTROLD =
+  'pgrep -x dlm_controld >/dev/null || systemctl --quiet is-enabled dlm.service 2>/dev/null';
 
 /** The node addresses configured in the kernel, starting with the local one. */
 const ADDRESSES = '/sys/kernel/config/dlm/cluster/comms';

@@ -19,17 +19,17 @@ import {
 } from './replies.ts';
 import { backupClaimFields, backupError, backupReportFields, backupTarget } from './types/backups.ts';
 import * as commands from './types/commands.ts';
-import { DoctorResult, ReplicationResult } from './types/doctor.ts';
+import type { ConfigDocument } from './types/config-results.ts';
 import * as guests from './types/guest-commands.ts';
 import { clientOperationFields } from './types/in-progress.ts';
 import * as moves from './types/move-plans.ts';
-import { NotifyTestResult, notifyTestFields } from './types/notify.ts';
+import { notifyTestFields } from './types/notify.ts';
 import * as maintenance from './types/reboots.ts';
-import { ReportAnswer, type ReportRequest } from './types/report.ts';
+import type { ReportRequest } from './types/report.ts';
 import * as rolling from './types/rolling.ts';
 import { count, described, type Fields, flag, names, optional, shortText, text } from './types/schema.ts';
-import { ShutdownPlan, shutdownFields } from './types/shutdown.ts';
-import { ClusterEvent, Explanation, StatusDocument, Why } from './types/status.ts';
+import { shutdownFields } from './types/shutdown.ts';
+import type { ClusterEvent, StatusDocument } from './types/status.ts';
 import * as web from './types/web-links.ts';
 
 const BLOCKS = 'The response is sent when the command completes. It continues if the client disconnects.';
@@ -96,7 +96,7 @@ const TABLE = {
     route: 'GET /v1/status',
     access: 'everyone',
     summary: 'Show the cluster as this node sees it',
-    reply: json(StatusDocument),
+    reply: json('StatusDocument'),
   }),
   events: operation({
     route: 'GET /v1/events',
@@ -104,7 +104,7 @@ const TABLE = {
     summary: 'List stored events, oldest first',
     request: { after: optional(after, 0) },
     args: ['after'],
-    reply: listOf('events', ClusterEvent),
+    reply: listOf('events', 'ClusterEvent'),
   }),
   explain: operation({
     route: 'GET /v1/services/{service}/explain',
@@ -113,7 +113,7 @@ const TABLE = {
     summary: 'Explain where each instance of a service can run, and what it is waiting for',
     request: { service: commands.serviceFields.service },
     args: ['service'],
-    reply: commandList('explanations', Explanation),
+    reply: commandList('explanations', 'Explanation'),
   }),
   why: operation({
     route: 'GET /v1/why/{name}',
@@ -121,7 +121,7 @@ const TABLE = {
     summary: 'Explain the state of a service or node, and suggest remedies',
     request: { name: text('A service or a node; there is one answer for each match') },
     args: ['name'],
-    reply: commandList('answers', Why),
+    reply: commandList('answers', 'Why'),
   }),
   service: operation({
     route: 'POST /v1/services/{service}/{verb}',
@@ -159,7 +159,7 @@ const TABLE = {
       summary: 'Show what moving services would do',
       description: 'A refusal also returns status 200; see `code`.',
       request: moves.movePlanFields,
-      reply: json(moves.MovePlan),
+      reply: json('MovePlan'),
     }),
     standby: operation({
       route: 'POST /v1/plans/standby',
@@ -168,7 +168,7 @@ const TABLE = {
       summary: 'Show what a standby of a node would do',
       description: 'A refusal also returns status 200; see `code`.',
       request: moves.standbyPlanFields,
-      reply: json(moves.MovePlan),
+      reply: json('MovePlan'),
     }),
     rebalance: operation({
       route: 'POST /v1/plans/rebalance',
@@ -176,7 +176,7 @@ const TABLE = {
       forward: 'rebalance-plan',
       summary: 'Show which guests a rebalance would migrate',
       description: 'A refusal also returns status 200; see `code`.',
-      reply: json(moves.MovePlan),
+      reply: json('MovePlan'),
     }),
   },
   rebalance: operation({
@@ -218,7 +218,7 @@ const TABLE = {
     summary: "Test a node's fence devices from every member, without switching the power",
     description: 'A test that finds a problem also returns status 200; see `code` and `paths`.',
     request: commands.fenceTestFields,
-    reply: json(commands.FenceTestResult, (result) => {
+    reply: json('FenceTestResult', (result) => {
       if (result.paths.length === 0) requireSuccess(result);
     }),
   }),
@@ -279,7 +279,7 @@ const TABLE = {
       summary: 'Show what a reboot of a node would do',
       description: PLANNED,
       request: maintenance.rebootPlanFields,
-      reply: json(maintenance.PlanResult),
+      reply: json('PlanResult'),
     }),
     all: operation({
       route: 'POST /v1/rolling-reboot',
@@ -288,7 +288,7 @@ const TABLE = {
       summary: 'Reboot all nodes, one at a time',
       description: `${PLANNED} The status shows the progress in \`rollingReboot\`.`,
       request: maintenance.rollingRebootFields,
-      reply: json(maintenance.PlanResult),
+      reply: json('PlanResult'),
     }),
     cancel: operation({
       route: 'POST /v1/rolling-reboot/cancel',
@@ -304,7 +304,7 @@ const TABLE = {
       summary: 'Drain a node, and power it off and on with its fence devices',
       description: `${PLANNED} The status shows the result in the node's \`drill\`.`,
       request: maintenance.drillFields,
-      reply: json(maintenance.PlanResult),
+      reply: json('PlanResult'),
     }),
   },
   shutdown: {
@@ -314,7 +314,7 @@ const TABLE = {
       summary: 'Show what a cluster shutdown would do',
       request: { poweroff: optional(flag('Power off the hosts afterward'), false) },
       args: ['poweroff'],
-      reply: json(ShutdownPlan),
+      reply: json('ShutdownPlan'),
     }),
     begin: operation({
       route: 'POST /v1/shutdown',
@@ -344,8 +344,8 @@ const TABLE = {
       request: { version: optional(described(wholeNumber('must be a whole number'), 'An earlier version')) },
       args: ['version'],
       reply: {
-        ...json(commands.ConfigDocument),
-        encode: (found: commands.ConfigDocument | undefined, { version }: { readonly version?: number }) =>
+        ...json('ConfigDocument'),
+        encode: (found: ConfigDocument | undefined, { version }: { readonly version?: number }) =>
           found ?? refuse(404, `this node does not have cluster.xml version ${version}`),
       },
     }),
@@ -353,7 +353,7 @@ const TABLE = {
       route: 'GET /v1/config/history',
       access: 'operators',
       summary: 'List the applied versions of cluster.xml, newest first',
-      reply: listOf('versions', commands.ConfigVersion),
+      reply: listOf('versions', 'ConfigVersion'),
     }),
     diff: operation({
       route: 'POST /v1/config/diff',
@@ -362,7 +362,7 @@ const TABLE = {
       ...configUpload,
       request: configFile,
       args: ['text', 'name'],
-      reply: json(commands.ConfigDiff),
+      reply: json('ConfigDiff'),
     }),
     check: operation({
       route: 'POST /v1/config/check',
@@ -371,7 +371,7 @@ const TABLE = {
       ...configUpload,
       request: configFile,
       args: ['text', 'name'],
-      reply: json(commands.ConfigCheck),
+      reply: json('ConfigCheck'),
     }),
     recheck: operation({
       route: 'POST /v1/config/recheck',
@@ -420,7 +420,7 @@ const TABLE = {
         ),
       },
       args: ['names', 'migration'],
-      reply: json(guests.GuestsResult),
+      reply: json('GuestsResult'),
     }),
     devices: operation({
       route: 'POST /v1/guests/{name}/devices',
@@ -428,7 +428,7 @@ const TABLE = {
       summary: 'Show the disks and addresses of a managed guest',
       request: { name: guests.guestName },
       args: ['name'],
-      reply: json(guests.GuestDevicesResult),
+      reply: json('GuestDevicesResult'),
       timeout: () => 30_000,
     }),
     // The handler must not query the local libvirt, which is waiting for the hook.
@@ -441,7 +441,7 @@ const TABLE = {
         coming: optional(v.fallback(flag('The guest arrives by live migration'), false), false),
       },
       args: ['name', 'coming'],
-      reply: json(guests.GuestVerdict),
+      reply: json('GuestVerdict'),
     }),
     claimDisks: operation({
       route: 'POST /v1/guests/{name}/claim',
@@ -449,7 +449,7 @@ const TABLE = {
       summary: "Claim the disks of a guest that is starting on this node, for libvirt's hook",
       request: { name: guests.guestName, disks: guests.diskUses },
       args: ['name', 'disks'],
-      reply: json(guests.GuestVerdict),
+      reply: json('GuestVerdict'),
       timeout: () => 30_000,
     }),
     add: operation({
@@ -458,7 +458,7 @@ const TABLE = {
       summary: 'Add a guest to cluster.xml if the nodes can run it',
       description: 'A rejected guest also returns status 200; see `ok` and `problems`.',
       request: guests.guestAddFields,
-      reply: json(guests.GuestAddResult),
+      reply: json('GuestAddResult'),
     }),
     addSeveral: operation({
       route: 'POST /v1/guests/add',
@@ -466,7 +466,7 @@ const TABLE = {
       summary: 'Check several guests, and add those that the nodes can run in one change of cluster.xml',
       description: 'A rejection also returns status 200; see `ok` and `results`.',
       request: guests.severalGuestsFields,
-      reply: json(guests.SeveralGuestsResult),
+      reply: json('SeveralGuestsResult'),
     }),
     definition: operation({
       route: 'GET /v1/guests/{name}/definition',
@@ -475,7 +475,7 @@ const TABLE = {
       description: 'A guest without a stored definition also returns status 200; see `ok`.',
       request: { name: guests.guestName },
       args: ['name'],
-      reply: json(guests.GuestDefinition),
+      reply: json('GuestDefinition'),
       timeout: () => 60_000,
     }),
     storedState: operation({
@@ -484,7 +484,7 @@ const TABLE = {
       summary: 'Return the definition, UEFI variables and TPM state of a stopped guest, for a backup',
       request: { name: guests.guestName },
       args: ['name'],
-      reply: json(guests.StoredState),
+      reply: json('StoredState'),
       timeout: () => 60_000,
     }),
     edit: operation({
@@ -495,7 +495,7 @@ const TABLE = {
         'A running guest is not changed. A refusal also returns status 200; see `ok` and `problems`.',
       bodyLimit: 1024 * 1024,
       request: guests.guestEditFields,
-      reply: json(guests.GuestEditResult),
+      reply: json('GuestEditResult'),
     }),
     acceptDevices: operation({
       route: 'POST /v1/guests/{name}/accept-devices',
@@ -503,7 +503,7 @@ const TABLE = {
       summary: 'Allow a guest to use the disks and devices that differ on a node',
       description: 'A refusal also returns status 200; see `code`.',
       request: guests.acceptDevicesFields,
-      reply: json(guests.AcceptDevicesResult),
+      reply: json('AcceptDevicesResult'),
     }),
   },
   report: {
@@ -521,7 +521,7 @@ const TABLE = {
         part: optional(count('From the first response')),
         piece: optional(count('Starts at 0')),
       },
-      reply: json(ReportAnswer),
+      reply: json('ReportAnswer'),
       toArgs({ node, from, to, part, piece }): [node: string, request: ReportRequest] {
         if (from !== undefined && to !== undefined) return [node, { from, to }];
         if (part !== undefined && piece !== undefined) return [node, { part, piece }];
@@ -545,7 +545,7 @@ const TABLE = {
         peerId: optional(count("The peer's node ID in DRBD 9", 255)),
         patience: count('How long the handler waits, in seconds', 600),
       },
-      reply: json(commands.DrbdFencePeerResult),
+      reply: json('DrbdFencePeerResult'),
       toArgs: ({ peers, patience, ...rest }): [commands.DrbdFencePeerCommand] => [
         { ...rest, names: peers.split(' ').filter((name) => name !== ''), patience: patience * 1_000 },
       ],
@@ -568,7 +568,7 @@ const TABLE = {
       summary: "Use a node's copy of the data although its peer is missing",
       description: 'Refused unless the peer is confirmed off. A refusal also returns status 200; see `code`.',
       request: commands.drbdUseDataFields,
-      reply: json(commands.CommandResult),
+      reply: json('CommandResult'),
       timeout: () => 150_000,
     }),
     useAllData: operation({
@@ -578,7 +578,7 @@ const TABLE = {
       description:
         'Powers the peer off first, unless `confirmDown` is set. A refusal also returns status 200; see `code`.',
       request: commands.drbdUseAllDataFields,
-      reply: json(commands.CommandResult),
+      reply: json('CommandResult'),
       timeout: () => 600_000,
     }),
   },
@@ -586,7 +586,7 @@ const TABLE = {
     route: 'POST /v1/replication',
     access: 'operators',
     summary: 'Show the state of the DRBD resources on every member',
-    reply: json(ReplicationResult),
+    reply: json('ReplicationResult'),
     timeout: () => 20_000,
   }),
   notifyTest: operation({
@@ -595,7 +595,7 @@ const TABLE = {
     summary: 'Send a test alert from every member to the targets',
     description: 'A failed delivery also returns status 200; see `problem`.',
     request: notifyTestFields,
-    reply: json(NotifyTestResult),
+    reply: json('NotifyTestResult'),
     timeout: () => 80_000,
   }),
   doctor: {
@@ -603,7 +603,7 @@ const TABLE = {
       route: 'POST /v1/doctor',
       access: 'operators',
       summary: 'Collect diagnostics from every member',
-      reply: json(DoctorResult),
+      reply: json('DoctorResult'),
       // This covers the calls between the daemons: the fence devices, five steps of the port tests, and the publication.
       timeout: () => 80_000,
     }),
@@ -615,7 +615,7 @@ const TABLE = {
       summary: 'Record an operation that a local process performs, which excludes other operations',
       description: 'Repeat the request before each step. A refusal also returns status 200; see `state`.',
       request: { ...clientOperationFields, dryRun: rolling.dryRun },
-      reply: json(rolling.stepResult),
+      reply: json('stepResult'),
     }),
     end: operation({
       route: 'POST /v1/operation/end',
@@ -631,7 +631,7 @@ const TABLE = {
       access: 'operators',
       summary: 'Report the start, the progress or the result of a backup that a local process performs',
       request: backupReportFields,
-      reply: json(commands.CommandResult, requireSuccess),
+      reply: json('CommandResult', requireSuccess),
       timeout: () => 10_000,
       check({ guest, state }) {
         if (guest === undefined && state === 'running')
@@ -643,7 +643,7 @@ const TABLE = {
       access: 'operators',
       summary: 'Claim a run of a backup schedule for this node, and record the schedule',
       request: backupClaimFields,
-      reply: json(commands.BackupTurn, requireSuccess),
+      reply: json('BackupTurn', requireSuccess),
       timeout: () => 10_000,
       check({ start, next }) {
         if (next <= start) refuse(400, 'next must be later than start');
@@ -671,7 +671,7 @@ const TABLE = {
       route: 'GET /v1/web-links',
       access: 'operators',
       summary: 'List the links to the web page that are valid on all nodes',
-      reply: json(web.ClusterLinks),
+      reply: json('ClusterLinks'),
     }),
     issue: operation({
       route: 'POST /v1/web-links/issue',
@@ -688,7 +688,7 @@ const TABLE = {
       summary: 'Revoke links to the web page on all nodes',
       description: 'A refusal also returns status 200; see `code`.',
       request: web.revokeFields,
-      reply: json(web.RevokeResult),
+      reply: json('RevokeResult'),
       timeout: () => 120_000,
     }),
     record: operation({
@@ -709,7 +709,7 @@ const TABLE = {
         'config_version is increased if necessary. A refusal also returns status 200; see `state`.',
       ...configUpload,
       request: rolling.configApplyFields,
-      reply: json(rolling.ConfigApplyResult),
+      reply: json('ConfigApplyResult'),
     }),
     rotateKey: operation({
       route: 'POST /v1/key/rotate',
@@ -717,7 +717,7 @@ const TABLE = {
       summary: 'Perform the next step of replacing the cluster key',
       description: 'A refusal also returns status 200; see `state`.',
       request: rolling.keyRotateFields,
-      reply: json(rolling.KeyRotateResult),
+      reply: json('KeyRotateResult'),
     }),
   },
   reload: operation({
@@ -733,7 +733,7 @@ const TABLE = {
     route: 'POST /v1/restart',
     access: 'operators',
     summary: 'Restart this daemon while its services keep running',
-    reply: json(commands.RestartResult, ({ ok, message }) => {
+    reply: json('RestartResult', ({ ok, message }) => {
       if (!ok) refuse(409, message);
     }),
   }),
@@ -741,7 +741,7 @@ const TABLE = {
     route: 'GET /metrics',
     access: 'everyone',
     summary: 'Show metrics for Prometheus',
-    reply: { ...json(text()), type: 'text/plain' },
+    reply: { ...json('text'), type: 'text/plain' },
   }),
 };
 
@@ -755,13 +755,13 @@ const SERVER_TABLE = {
       'With `after` or the header Last-Event-ID, stored events are sent first. `id` is the sequence number, ' +
       '`event` the name, and `data` a ClusterEvent. A comment is sent every 15 s.',
     request: { after: optional(after) },
-    reply: { ...json(text()), type: 'text/event-stream' },
+    reply: { ...json('text'), type: 'text/event-stream' },
   }),
   openApi: operation({
     route: 'GET /v1/openapi.json',
     access: 'everyone',
     summary: 'Show the description of this API',
-    reply: json(v.looseObject({})),
+    reply: json('anyObject'),
   }),
 };
 

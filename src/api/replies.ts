@@ -1,11 +1,12 @@
 /** How a handler's result becomes an HTTP response, and how the client turns the response back into a result. */
+
 import { type Problem, ProblemError, problem, statusOf } from './problem.ts';
-import { CommandResult, ConfigPushResult, ReloadResult } from './types/commands.ts';
-import { list, object, type Schema } from './types/schema.ts';
+import type { CommandResult } from './types/commands.ts';
+import type { ConfigPushResult, ReloadResult } from './types/config-results.ts';
+import type { ResponseName, ResponseOf, ResponseShape } from './types/responses.ts';
 
 /** `Result` is what the handler returns; `Seen` is what the client returns. */
-export interface Reply<Result, Seen = Result, Request = unknown> {
-  readonly schema: Schema;
+export interface Reply<Result, Seen = Result, Request = unknown> extends ResponseShape {
   /** The media type, if the response is not JSON. */
   readonly type?: string;
   /** Returns the body of a 200 response, or throws ProblemError. */
@@ -15,32 +16,38 @@ export interface Reply<Result, Seen = Result, Request = unknown> {
   recover?(document: Problem): Seen | undefined;
 }
 
+export const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
+
 /** Sends the result as it is, unless `check` throws ProblemError. */
-export function json<T>(schema: Schema<T>, check?: (result: T) => void): Reply<T> {
+export function json<N extends ResponseName>(
+  schema: N,
+  check?: (result: ResponseOf<N>) => void,
+): Reply<ResponseOf<N>> {
   return {
     schema,
     encode(result) {
       check?.(result);
       return result;
     },
-    decode: (body) => body as T,
+    decode: (body) => body as ResponseOf<N>,
   };
 }
 
 /** Sends a list as the only field of an object. */
-export function listOf<T>(field: string, item: Schema<T>): Reply<readonly T[]> {
+export function listOf<N extends ResponseName>(field: string, schema: N): Reply<readonly ResponseOf<N>[]> {
   return {
-    schema: object({ [field]: list(item) }),
+    schema,
+    field,
     encode: (result) => ({ [field]: result }),
-    decode: (body) => (body as Record<string, readonly T[]>)[field] ?? [],
+    decode: (body) => (body as Record<string, readonly ResponseOf<N>[]>)[field] ?? [],
   };
 }
 
 /** Like `listOf`, for a list that is part of a command result. */
-export function commandList<F extends string, T>(
+export function commandList<F extends string, N extends ResponseName>(
   field: F,
-  item: Schema<T>,
-): Reply<CommandResult & Readonly<Record<F, readonly T[]>>, readonly T[]> {
+  item: N,
+): Reply<CommandResult & Readonly<Record<F, readonly ResponseOf<N>[]>>, readonly ResponseOf<N>[]> {
   return {
     ...listOf(field, item),
     encode(result) {
@@ -61,13 +68,13 @@ export function requireSuccess({ code, message, owner, ...rest }: CommandResult)
 }
 
 export const commandReply: Reply<CommandResult> = {
-  ...json(CommandResult, requireSuccess),
+  ...json('CommandResult', requireSuccess),
   recover: ({ code, detail: message, owner = null, ...rest }) =>
     code && { code, message, owner, ...optionalFields(rest) },
 };
 
 export const pushReply: Reply<ConfigPushResult> = {
-  ...json(ConfigPushResult, ({ ok, code, message, problems, ...rest }) => {
+  ...json('ConfigPushResult', ({ ok, code, message, problems, ...rest }) => {
     if (ok) return;
     const status = code === 'INVAL' || code === 'FAIL' ? 422 : statusOf(code);
     throw new ProblemError({ ...problem(status, message), code, problems, ...optionalFields(rest) });
@@ -77,7 +84,7 @@ export const pushReply: Reply<ConfigPushResult> = {
 };
 
 export const reloadReply: Reply<ReloadResult> = {
-  ...json(ReloadResult, ({ ok, message, problems }) => {
+  ...json('ReloadResult', ({ ok, message, problems }) => {
     if (!ok) throw new ProblemError({ ...problem(422, message), problems });
   }),
   recover: ({ status, detail: message, problems = [] }) =>
@@ -85,7 +92,7 @@ export const reloadReply: Reply<ReloadResult> = {
 };
 
 export const emptyReply: Reply<undefined> = {
-  schema: object({}),
+  schema: 'empty',
   encode: () => ({}),
   decode: () => undefined,
 };

@@ -12,11 +12,11 @@ import { readBody } from './body.ts';
 import { type EventStream, streamEvents } from './event-stream.ts';
 import { withForcedOff } from './forced-off.ts';
 import { respond, SERVER_OPTIONS, serveClients } from './http-limits.ts';
-import { METRICS_TYPE } from './metrics/exposition.ts';
 import { invoke, type Operation } from './operation.ts';
 import type { ClusterControl, ReadControl } from './operations.ts';
 import { createPendingRequests, type PendingRequest } from './pending-requests.ts';
 import { type Problem, ProblemError, problem, refuse } from './problem.ts';
+import { METRICS_TYPE } from './replies.ts';
 import { match, parseRequest } from './request.ts';
 import { sharedQuery } from './shared-query.ts';
 

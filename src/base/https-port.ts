@@ -70,9 +70,3 @@ export interface Untrusted {
   /** The error code of the verification, such as CERT_HAS_EXPIRED. It is empty for a pinned certificate. */
   readonly code: string;
 }
-
-/** The CA bundles of Debian and Red Hat. Node's own access to them blocks the thread. */
-export const SYSTEM_BUNDLES: readonly string[] = [
-  '/etc/ssl/certs/ca-certificates.crt',
-  '/etc/pki/tls/certs/ca-bundle.crt',
-];

@@ -1,9 +1,5 @@
 /** The port to the kernel's lock manager, exported through ports.ts. */
 
-/** A shell script that succeeds if dlm_controld (with corosync) manages the lock manager, or is enabled to do so. */
-export const MANAGED_BY_CONTROLD =
-  'pgrep -x dlm_controld >/dev/null || systemctl --quiet is-enabled dlm.service 2>/dev/null';
-
 /**
  * The kernel's distributed lock manager (DLM) on this host. GFS2 and lvmlockd use one lockspace per file system or
  * volume group, and block until the kernels of all nodes are given the same members. All calls may reject with

@@ -30,7 +30,7 @@ export type {
   HttpsTarget,
   Untrusted,
 } from './https-port.ts';
-export { type LockManager, type LockspaceEvent, MANAGED_BY_CONTROLD } from './lock-port.ts';
+export type { LockManager, LockspaceEvent } from './lock-port.ts';
 export { GUEST_PORT, type PortActivity, type Tap, type Taps } from './tap-port.ts';
 
 export interface Clock {

@@ -3,6 +3,11 @@ import type { Blocked } from '#src/base/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
 import { run, type Step } from './step.ts';
 
+/** The first and the last port of libvirt's default range for the memory stream. */
+export const MIGRATION_PORTS = [49152, 49215] as const;
+
+export const PORT_PURPOSES = ['sessions', 'drbd', 'dlm', 'migration', 'migration-data'] as const;
+
 export interface BlockedPort {
   readonly from: string;
   readonly to: string;

@@ -1,23 +1,9 @@
 /** A condition is a warning, a wait or a state. The catalogs (warnings.ts, waits.ts and states.ts) define each code. */
 import type { Millis } from '#src/base/ports.ts';
 import type { Advice } from './advise.ts';
+import type { AREAS } from './kinds.ts';
 import type { Step } from './step.ts';
 
-/** Ordered by impact: a problem in one area can cause problems in the areas after it. */
-export const AREAS = [
-  'daemon',
-  'key file',
-  'fencing',
-  'disk',
-  'storage',
-  'services',
-  'links',
-  'quorum',
-  'cluster.xml',
-  'guests',
-  'clocks',
-  'hardware',
-] as const;
 export type Area = (typeof AREAS)[number];
 
 /** The facts that appear in the status JSON. Any other fact of a code is only used to render its text. */

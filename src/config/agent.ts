@@ -3,6 +3,7 @@
  * attributes. Most types are tables in mapped/; `registry.ts` lists all of them.
  */
 import type { Clock, Commands, Files, Log, Millis, ProcessId } from '#src/base/ports.ts';
+import type { COPY_FAULTS } from '#src/conditions/kinds.ts';
 import type { DiskUse } from '#src/libvirt/disk-uses.ts';
 import type { LockKind } from '#src/libvirt/image-locks.ts';
 
@@ -119,8 +120,6 @@ export interface Unready {
     readonly isHeld?: true;
   };
 }
-
-export const COPY_FAULTS = ['diskless', 'disconnected', 'resyncing', 'hung', 'slow'] as const;
 
 /** This node's copy of a replicated disk. */
 export interface ReplicaState {

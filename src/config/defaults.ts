@@ -10,6 +10,9 @@ export const DEFAULT_WATCHDOG = { timeout: 5_000, lease: 8_000 } as const;
 export const SLOW_KEEPALIVE = 1_000;
 export const SLOW_WATCHDOG = { timeout: 10_000 } as const;
 
+/** Default of `fence_loop_limit`. */
+export const FENCE_LOOP_LIMIT = 3;
+
 export const RM_DEFAULTS: Pick<ClusterConfig, 'health' | 'statusPollInterval' | 'maxParallel'> = {
   health: [],
   statusPollInterval: 10_000,

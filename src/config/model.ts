@@ -222,9 +222,6 @@ export interface FenceDevice {
   readonly timeout: Millis;
 }
 
-/** Default of `fence_loop_limit`. */
-export const FENCE_LOOP_LIMIT = 3;
-
 export interface FencingConfig {
   readonly postFailDelay: Millis;
   /**

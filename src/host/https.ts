@@ -6,7 +6,6 @@ import { constants } from 'node:crypto';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { createConnection, isIP, isIPv6, type Socket } from 'node:net';
 import { connect, createSecureContext, DEFAULT_CIPHERS, type SecureContext, type TLSSocket } from 'node:tls';
-import { SYSTEM_BUNDLES } from '#src/base/https-port.ts';
 import {
   type CertificateTrust,
   errorMessage,
@@ -21,6 +20,12 @@ import {
   type Untrusted,
 } from '#src/base/ports.ts';
 import { errorCode, hostError } from '#src/host/host-error.ts';
+
+/** The CA bundles of Debian and Red Hat. Node's own access to them blocks the thread. */
+export const SYSTEM_BUNDLES: readonly string[] = [
+  '/etc/ssl/certs/ca-certificates.crt',
+  '/etc/pki/tls/certs/ca-bundle.crt',
+];
 
 /** The largest response body, in MiB. Parsing a much larger one would delay the heartbeats. */
 const BODY_LIMIT_MIB = 1;

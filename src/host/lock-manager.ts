@@ -11,12 +11,12 @@ import { mkdir, readFile, rmdir, symlink, writeFile } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
+import { MANAGED_BY_CONTROLD } from '#src/agents/lock-manager.ts';
 import {
   type Commands,
   HostError,
   type LockManager,
   type LockspaceEvent,
-  MANAGED_BY_CONTROLD,
   type ProcessId,
 } from '#src/base/ports.ts';
 import { errorCode, hostError } from '#src/host/host-error.ts';

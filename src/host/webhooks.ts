@@ -6,8 +6,8 @@ import { readFile } from 'node:fs/promises';
 import { Agent as HttpAgent, request as httpRequest, type RequestOptions } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
-import { SYSTEM_BUNDLES } from '#src/base/https-port.ts';
 import type { Millis, PostOutcome, Webhooks } from '#src/base/ports.ts';
+import { SYSTEM_BUNDLES } from './https.ts';
 
 /** `env` can name a proxy, as for curl, and another CA bundle in SSL_CERT_FILE. */
 export function createWebhooks(env: NodeJS.ProcessEnv = process.env): Webhooks {

@@ -2,9 +2,10 @@
 import { driverOf } from '#src/agents/vm/driver.ts';
 import { routesTo } from '#src/agents/vm/migrate-command.ts';
 import { hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
-import { MIGRATION_PORTS, type NeededPort } from '#src/api/types/host-facts.ts';
+import type { NeededPort } from '#src/api/types/host-facts.ts';
 import { canonicalIp } from '#src/base/address.ts';
 import type { Drbd } from '#src/base/ports.ts';
+import { MIGRATION_PORTS } from '#src/conditions/firewall.ts';
 import { isLoopback } from '#src/config/addresses/conflicts.ts';
 import { migrationAddresses } from '#src/config/addresses/migration.ts';
 import type { AgentRegistry } from '#src/config/agent.ts';

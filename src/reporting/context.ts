@@ -1,5 +1,11 @@
 /** Builds the context of one run of a reporting part. */
+
+import { MemberLook } from '#src/api/types/doctor.ts';
+import { object, type Schema } from '#src/api/types/schema.ts';
+import { StatusDocument } from '#src/api/types/status.ts';
 import { CallError } from '#src/cluster/base/call-error.ts';
+import type { CallName } from '#src/cluster/base/calls.ts';
+import { invalidPath } from '#src/cluster/base/validation.ts';
 import type { Actions, Core, Remote } from '#src/cluster/reporter/contract.ts';
 import { summary } from '#src/cluster/reporter/summary.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
@@ -7,6 +13,12 @@ import { sameEpoch } from '#src/membership/epoch.ts';
 import { applyChanges } from '#src/membership/ledger.ts';
 import type { Epoch, LedgerRecord } from '#src/membership/types.ts';
 import type { OtherParts, PartContext, ReportingHost } from './part.ts';
+
+/** The replies that the core passes on without validation, because they contain a whole status document. */
+const UNCHECKED_REPLIES: Partial<Record<CallName, Schema>> = {
+  doctor: MemberLook,
+  'doctor-publish': object({ status: StatusDocument }),
+};
 
 export function createContext(
   host: ReportingHost,
@@ -21,7 +33,10 @@ export function createContext(
   const rpc: ReturnType<PartContext['rpc']> = {
     async ask(...call) {
       const answer = await core.ask(...call);
-      return 'reply' in answer ? (answer.reply as never) : new CallError(answer.kind, answer.detail);
+      if (!('reply' in answer)) return new CallError(answer.kind, answer.detail);
+      const schema = UNCHECKED_REPLIES[call[1]];
+      const path = schema && invalidPath(schema, answer.reply);
+      return path === undefined ? (answer.reply as never) : new CallError('invalid-reply', path);
     },
     forward: (...call) => core.forward(...call) as Promise<never>,
   };

@@ -4,11 +4,7 @@ import type { ClusterControl, ConfigRestoreCommand } from '#src/api/operations.t
 import type {
   CancelMigrationCommand,
   CommandResult,
-  ConfigCheck,
-  ConfigDiff,
-  ConfigDocument,
   ConfigPushCommand,
-  ConfigPushResult,
   ConfirmDownCommand,
   DrbdFencePeerCommand,
   DrbdFencePeerResult,
@@ -16,16 +12,24 @@ import type {
   FenceCommand,
   FenceTestCommand,
   FenceTestResult,
-  ReloadResult,
   RestrictCommand,
   ServiceCommand,
 } from '#src/api/types/commands.ts';
+import type {
+  ConfigCheck,
+  ConfigDiff,
+  ConfigDocument,
+  ConfigPushResult,
+  ReloadResult,
+} from '#src/api/types/config-results.ts';
 import type { DoctorResult } from '#src/api/types/doctor.ts';
-import type { GuestAddCommand, GuestAddResult, GuestsResult } from '#src/api/types/guest-commands.ts';
+import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
+import type { GuestAddResult, GuestsResult } from '#src/api/types/guest-results.ts';
 import type { MovePlan } from '#src/api/types/move-plans.ts';
 import type { PlanResult } from '#src/api/types/reboots.ts';
+import type { Explanation } from '#src/api/types/shared-status.ts';
 import type { ShutdownCommand } from '#src/api/types/shutdown.ts';
-import type { ClusterEvent, Explanation, StatusDocument, Why } from '#src/api/types/status.ts';
+import type { ClusterEvent, StatusDocument, Why } from '#src/api/types/status.ts';
 import { renderMetrics } from '#src/reporting/metrics/render.ts';
 
 export type ReceivedCommand =

@@ -5,7 +5,8 @@ import { objection, type Placement, placeBackup } from '#src/admin/backup/captur
 import { settingsOf } from '#src/admin/backup/capture/settings.ts';
 import { fail } from '#src/admin/storage/node.ts';
 import { ControlError } from '#src/api/client-error.ts';
-import type { Explanation, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import type { Explanation } from '#src/api/types/shared-status.ts';
+import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { good } from '#src/apps/cli/setup/change.ts';
 import { guestsOf } from '#src/config/guests.ts';
 

@@ -1,6 +1,7 @@
 /** `picket doctor` reports a pulled cable of the reference pair once, and does not blame a firewall or a BMC for it. */
 import { expect, onTestFinished, test } from 'vitest';
-import type { PortReport, PortTest } from '#src/api/types/doctor.ts';
+import type { PortReport } from '#src/api/types/doctor.ts';
+import type { PortTest } from '#src/api/types/shared-status.ts';
 import type { DrbdResource } from '#src/base/ports.ts';
 import { withCablesFirst } from '#src/views/doctor/cables.ts';
 import { clusterFindings } from '#src/views/doctor/cluster.ts';

@@ -6,6 +6,7 @@ import { expect, test } from 'vitest';
 import { OPERATIONS } from '#src/api/operations.ts';
 import { Problem } from '#src/api/problem.ts';
 import { match } from '#src/api/request.ts';
+import { responseSchema } from '#src/api/types/responses.ts';
 import { readProcess } from '#src/host/process-table.ts';
 import { schemaErrors } from '#test/api/schema-errors.ts';
 import { createCluster } from './harness.ts';
@@ -40,7 +41,10 @@ test('every response matches its schema', async () => {
     const response = await send(cluster.socket(node), method, path, body);
     expect.soft(response, path).toEqual({ status, body: response.body });
     expect
-      .soft(schemaErrors(response.status === 200 ? found.route.reply.schema : Problem, response.body), path)
+      .soft(
+        schemaErrors(response.status === 200 ? responseSchema(found.route.reply) : Problem, response.body),
+        path,
+      )
       .toEqual([]);
   }
 

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import type { ReloadResult } from '#src/api/types/commands.ts';
+import type { ReloadResult } from '#src/api/types/config-results.ts';
 import { BIN } from '#test/cli/run-cli.ts';
 import { until } from '#test/lab/until.ts';
 import { createCluster, type Daemon, type TestCluster } from './harness.ts';

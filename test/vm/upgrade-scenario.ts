@@ -3,7 +3,7 @@
 import { cp, mkdir, readFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { versionLine } from '#src/apps/cli/version.ts';
+import { versionLine } from '#src/host/version-line.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { BMC_USER } from '#test/lab/bmc.ts';
 import { brokenCounts } from '#test/lab/guest-hosts.ts';

@@ -6,21 +6,23 @@ import { ROUTES } from '#src/api/operations.ts';
 import { Problem } from '#src/api/problem.ts';
 import * as backups from '#src/api/types/backups.ts';
 import * as commands from '#src/api/types/commands.ts';
+import * as config from '#src/api/types/config-results.ts';
 import * as doctor from '#src/api/types/doctor.ts';
 import * as fencing from '#src/api/types/fencing-status.ts';
-import * as guests from '#src/api/types/guest-commands.ts';
+import * as guests from '#src/api/types/guest-results.ts';
 import { MovePlan } from '#src/api/types/move-plans.ts';
 import * as maintenance from '#src/api/types/reboots.ts';
 import * as readiness from '#src/api/types/readiness.ts';
 import { ReportAnswer } from '#src/api/types/report.ts';
-import * as rolling from '#src/api/types/rolling.ts';
+import { responseSchema } from '#src/api/types/responses.ts';
+import * as shared from '#src/api/types/shared-status.ts';
 import * as status from '#src/api/types/status.ts';
 import { Step } from '#src/api/types/step.ts';
 import { VERSION } from '#src/wire/version.ts';
 
 /** An exported schema whose name starts with a capital letter becomes a named component. */
 export const COMPONENTS = Object.fromEntries(
-  Object.entries({ ...status, ...fencing, ...commands, ...guests, ...doctor, ...readiness, ...maintenance, ...rolling, ...backups, MovePlan, Step, ReportAnswer, Problem })
+  Object.entries({ ...status, ...fencing, ...commands, ...guests, ...doctor, ...readiness, ...maintenance, ...config, ...shared, ...backups, MovePlan, Step, ReportAnswer, Problem })
     .filter(([name, value]) => /^[A-Z]/.test(name) && (value as { kind?: unknown }).kind === 'schema')
     .sort(([a], [b]) => (a < b ? -1 : 1)),
 ) as Record<string, v.GenericSchema>;
@@ -71,7 +73,7 @@ function describe({ method, access, summary, description, forward, fields, reply
     ...(parameters.length > 0 && { parameters }),
     ...(method === 'POST' && { requestBody: { required: required.length > 0, content: { 'application/json': { schema } } } }),
     responses: {
-      200: { description: 'Result', content: { [reply.type ?? 'application/json']: { schema: convert(reply.schema) } } },
+      200: { description: 'Result', content: { [reply.type ?? 'application/json']: { schema: convert(responseSchema(reply)) } } },
       default: { description: 'Error', content: { 'application/problem+json': { schema: convert(Problem) } } },
     },
   };

@@ -1,6 +1,7 @@
 /** The table of routes in docs/http-api.md. */
 import type { Operation } from '#src/api/operation.ts';
 import { ROUTES } from '#src/api/operations.ts';
+import { responseSchema } from '#src/api/types/responses.ts';
 import { code, table } from './markdown.ts';
 import { COMPONENTS, isRequired } from './openapi.ts';
 
@@ -12,7 +13,7 @@ export function routeTable(): string {
       access === 'everyone' ? 'all' : 'operators',
       summary,
       bodyText(fields),
-      reply.type ?? schemaText(reply.schema),
+      reply.type ?? schemaText(responseSchema(reply)),
     ];
   });
   return table(['route', 'for', 'what it does', 'body', 'answer'], rows);

@@ -2,8 +2,6 @@
 import type { Millis } from '#src/base/ports.ts';
 import { type LabelOf, METRICS, type MetricName } from './catalog.ts';
 
-export const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
-
 export interface Metric {
   readonly name: string;
   /** The text of the HELP line. */

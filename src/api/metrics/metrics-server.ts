@@ -4,9 +4,9 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { respond, SERVER_OPTIONS, serveClients } from '#src/api/http-limits.ts';
+import { METRICS_TYPE } from '#src/api/replies.ts';
 import type { Address, Clock, Log, Millis } from '#src/base/ports.ts';
 import type { ReadControl } from '../operations.ts';
-import { METRICS_TYPE } from './exposition.ts';
 
 export interface MetricsServerOptions {
   readonly control: Pick<ReadControl, 'metrics'>;

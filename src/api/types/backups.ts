@@ -3,20 +3,15 @@ import * as v from 'valibot';
 import {
   count,
   described,
-  duration,
   type Fields,
   flag,
   type Infer,
-  integer,
   list,
-  nullable,
-  number,
   object,
   oneOf,
   optional,
   shortText,
   text,
-  time,
 } from './schema.ts';
 
 /** A target has at most one schedule, so it also identifies the schedule. */
@@ -67,58 +62,3 @@ export const backupReportFields = {
   error: optional(backupError),
   damage: optional(BackupDamage),
 };
-
-export type GuestBackupStatus = Infer<typeof GuestBackupStatus>;
-export const GuestBackupStatus = object({
-  guest: text(),
-  service: text(),
-  running: nullable(
-    object({
-      node: text('The node on which the command runs'),
-      pid: integer(),
-      since: time(),
-      target: text(),
-      percent: nullable(number('0 to 100; null while unknown')),
-    }),
-  ),
-  lastGood: nullable(
-    object({
-      at: time('When the backup started, which is the age of its data'),
-      took: duration(),
-      node: text(),
-      target: text(),
-      consistency: optional(text('frozen, crash-consistent or stopped')),
-    }),
-  ),
-  noGoodReason: optional(
-    oneOf(['damaged', 'omitted'], 'Why `lastGood` is null, unless the guest has had no backup yet'),
-  ),
-  lastFailure: nullable(
-    object(
-      { at: time(), node: text(), target: text(), error: text() },
-      'The result of the last backup, if it failed',
-    ),
-  ),
-});
-
-export type BackupScheduleStatus = Infer<typeof BackupScheduleStatus>;
-export const BackupScheduleStatus = object({
-  target: text(),
-  node: text('The node of the last run'),
-  lastRun: time('When the last run started'),
-  running: flag('That run is still in progress'),
-  next: time('The end of the last period in which a node checked the schedule'),
-  guests: list(text()),
-  failed: list(text(), 'The guests whose last scheduled backup failed'),
-  error: nullable(text('Why the first of them failed, or else why the last run failed')),
-  onlyDamage: optional(
-    flag('No run has failed, but stored backups of the `failed` guests are damaged or missing'),
-  ),
-  overdue: list(text(), 'The guests whose scheduled backup is overdue'),
-});
-
-export type BackupsStatus = Infer<typeof BackupsStatus>;
-export const BackupsStatus = object({
-  guests: list(GuestBackupStatus, 'All guests in cluster.xml'),
-  schedules: list(BackupScheduleStatus),
-});

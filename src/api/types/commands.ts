@@ -1,7 +1,7 @@
 /** Operator commands and their results. The `...Fields` constants define the request fields used in operations.ts. */
 import * as v from 'valibot';
 import type { Millis } from '#src/base/ports.ts';
-import { AREAS } from '#src/conditions/types.ts';
+import { AREAS } from '#src/conditions/kinds.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import { ResultCode } from './result-code.ts';
 import {
@@ -19,9 +19,8 @@ import {
   schemaOf,
   shortText,
   text,
-  time,
 } from './schema.ts';
-import type { Explanation } from './status.ts';
+import type { Explanation } from './shared-status.ts';
 import { steps } from './step.ts';
 
 export const operatorName = shortText('Name of the operator, for the record');
@@ -154,16 +153,6 @@ export const confirmDownFields = {
   althoughPowerIsOn: optional(flag('Required if a fence device reports that the node has power')),
 };
 
-const outcome = { ok: flag(), message: text('One line for an administrator'), forcedOff };
-
-export type RestartResult = Infer<typeof RestartResult>;
-export const RestartResult = object(outcome);
-
-const problems = list(text(), 'Errors and warnings, one line each');
-
-export type ReloadResult = Infer<typeof ReloadResult>;
-export const ReloadResult = object({ ...outcome, problems });
-
 const NO_TEXT = 'is missing: the content of cluster.xml';
 export const configFileName = shortText('File name to use in error messages');
 export const changeFields = {
@@ -177,37 +166,6 @@ export const configPushFields = {
   name: optional(configFileName),
   ...changeFields,
 };
-
-export type ConfigPushResult = Infer<typeof ConfigPushResult>;
-export const ConfigPushResult = object({
-  ...outcome,
-  problems,
-  code: ResultCode,
-  steps: optional(steps),
-  owner: optional(nullable(text('Null; only present if the push was forwarded'))),
-});
-
-const version = { version: integer(), digest: text('SHA-256 of the text') };
-const history = {
-  by: text('Operator who applied the version'),
-  why: text('Reason that the operator gave'),
-  inUse: flag('This node uses this version'),
-};
-
-/** One version of cluster.xml. */
-export type ConfigDocument = Infer<typeof ConfigDocument>;
-export const ConfigDocument = object({
-  ...version,
-  ...history,
-  since: nullable(time('When the version was applied')),
-  text: text('Content, with passwords masked'),
-  stored: optional(text('Path of the copy with passwords, readable only by root')),
-  file: nullable(object({ path: text(), ...version }, 'The file on this node; null if it is unusable')),
-  changing: list(text(), 'Services that still run with an older version'),
-});
-
-export type ConfigVersion = Infer<typeof ConfigVersion>;
-export const ConfigVersion = object({ ...version, ...history, at: time('When the version was applied') });
 
 export const configProblem = schemaOf<ConfigProblem>()(
   object({
@@ -228,43 +186,6 @@ export const configProblem = schemaOf<ConfigProblem>()(
     steps: optional(steps),
   }),
 );
-
-export type ConfigNodeCheck = Infer<typeof ConfigNodeCheck>;
-export const ConfigNodeCheck = object({
-  node: text(),
-  problems: nullable(list(configProblem, 'Null if the host was not checked')),
-  reason: nullable(text('Why the host was not checked')),
-});
-
-/** The problems that hosts have with a cluster.xml, apart from errors in the file itself. */
-export type ConfigCheck = Infer<typeof ConfigCheck>;
-export const ConfigCheck = object({ nodes: list(ConfigNodeCheck) });
-
-export type ConfigServiceDiff = Infer<typeof ConfigServiceDiff>;
-export const ConfigServiceDiff = object({
-  service: text(),
-  change: oneOf(['added', 'removed', 'changed']),
-  owner: nullable(text('Node that runs the service')),
-  stop: list(text(), 'Resources (`type:name`) that stop, in order'),
-  start: list(text(), 'Resources that start, in order'),
-  reconfigure: list(text(), 'Resources that receive new values while they run'),
-  changed: list(object({ resource: text(), attributes: list(text(), 'Names only, never values') })),
-  settings: list(text()),
-  leftAlone: flag('The service is removed from cluster.xml, but its guest keeps running'),
-});
-
-/** The effects that pushing a file would have. */
-export type ConfigDiff = Infer<typeof ConfigDiff>;
-export const ConfigDiff = object({
-  ok: flag('This node expects the push to succeed'),
-  from: object(version),
-  to: nullable(object(version, 'Null if the file has errors')),
-  problems,
-  errors: optional(list(text(), 'The errors among the problems; absent if there are none')),
-  objections: list(text(), 'Reasons that prevent a push now, each with its remedy'),
-  services: list(ConfigServiceDiff),
-  others: list(text(), 'Changes outside the services, one line each'),
-});
 
 /** The identity of a peer, taken from the environment of DRBD's handler. */
 export interface DrbdPeerHints {
@@ -290,7 +211,7 @@ export const DrbdFencePeerResult = object({
       '`outdated`: the peer is alive and cannot use its copy before a resync, so DRBD may continue. ' +
       '`connected`: the peer is back and was not fenced. `frozen`: DRBD must not resume I/O.',
   ),
-  message: outcome.message,
+  message: text('One line for an administrator'),
 });
 
 export const drbdResource = text('Name of the DRBD resource');

@@ -1,10 +1,11 @@
 /**
  * What `picket doctor` receives from the daemons. Fields are only added, because members may run different versions.
  */
-import { BLOCKED, type DrbdProblem, type DrbdResource } from '#src/base/ports.ts';
-import { AREAS } from '#src/conditions/types.ts';
+import type { DrbdProblem } from '#src/base/ports.ts';
+import { AREAS } from '#src/conditions/kinds.ts';
 import { configProblem } from './commands.ts';
-import { type HostFacts, PORT_PURPOSES } from './host-facts.ts';
+import type { HostFacts } from './host-facts.ts';
+import { TestDelivery } from './notify.ts';
 import {
   duration,
   flag,
@@ -22,41 +23,9 @@ import {
   time,
   union,
 } from './schema.ts';
+import { diskFields, drbdResource, PortTest } from './shared-status.ts';
 import { nodeReport, StatusDocument } from './status.ts';
 import { steps } from './step.ts';
-
-export const diskFields = {
-  volumes: optional(
-    list(
-      object({
-        kind: oneOf(['lvm', 'gfs2']),
-        name: text(),
-        size: number('Bytes'),
-        refresh: list(list(text())),
-      }),
-      'Shared volumes in use, each with the commands that make the host detect a new size',
-    ),
-  ),
-  backingDisks: optional(
-    list(
-      object({
-        resource: text(),
-        index: integer(),
-        path: text(),
-        sectorSize: integer("Bytes, or DRBD's block-size if that is larger"),
-        longPeerTimeout: optional(flag('Whether a hung disk on the peer would block writes for over 15 s')),
-        defaultActivityLog: optional(flag('Whether al-extents is not configured')),
-        resync: optional(
-          object({
-            limit: number("The resync rate that DRBD's settings allow, in MiB/s"),
-            linkSpeed: number('The speed of the replication link, in Mbit/s'),
-          }),
-        ),
-      }),
-      'The backing disk of each DRBD volume',
-    ),
-  ),
-};
 
 const hostFacts = schemaOf<HostFacts>()(
   object({
@@ -74,28 +43,6 @@ const hostFacts = schemaOf<HostFacts>()(
     ...diskFields,
     silent: list(text(), 'Checks that timed out'),
     silentAreas: optional(list(oneOf(AREAS), 'The area of each entry in `silent`')),
-  }),
-);
-
-const drbdConnection = object({
-  name: text(),
-  peerId: optional(integer()),
-  state: text(),
-  peerRole: text(),
-  peerDisks: list(text()),
-  isClient: optional(onlyTrue('The peer is configured without a disk')),
-  isVerifying: optional(onlyTrue('An online verification is in progress')),
-  resyncs: optional(list(object({ state: text(), done: optional(number('Percent')) }))),
-});
-
-export const drbdResource = schemaOf<DrbdResource>()(
-  object({
-    name: text(),
-    role: text(),
-    suspended: list(text()),
-    disks: list(text()),
-    isClient: optional(onlyTrue('The node is configured without a disk')),
-    connections: list(drbdConnection),
   }),
 );
 
@@ -167,19 +114,6 @@ export const DoctorNode = object({
   clock: nullable(ClockDifference),
 });
 
-export type PortTest = Infer<typeof PortTest>;
-export const PortTest = object({
-  from: text('The node that connects'),
-  to: text(),
-  purpose: oneOf(PORT_PURPOSES),
-  resource: optional(text('The DRBD resource')),
-  address: text(),
-  port: integer(),
-  result: oneOf([...BLOCKED, 'open', 'unconnected', 'untested']),
-  source: optional(text('The address from which `from` connects, if it is known')),
-  firewall: optional(text('The firewall that was detected on `to`')),
-});
-
 export type PortReport = Infer<typeof PortReport>;
 export const PortReport = object({
   tests: list(PortTest, 'The TCP ports that the configuration needs between the members'),
@@ -193,4 +127,15 @@ export const DoctorResult = object({
   guests: integer('Number of guests in cluster.xml'),
   alerts: optional(integer('Number of targets that receive alerts')),
   ports: optional(PortReport),
+});
+
+export type NotifyTestResult = Infer<typeof NotifyTestResult>;
+export const NotifyTestResult = object({
+  nodes: list(
+    object({
+      ...nodeReport('Why the node sent nothing; otherwise empty'),
+      deliveries: list(TestDelivery),
+    }),
+    'Every node in cluster.xml',
+  ),
 });

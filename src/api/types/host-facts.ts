@@ -1,5 +1,6 @@
 /** Facts about a host for `picket doctor`. They are sent as JSON between versions, so fields may only be added. */
 import type { Millis } from '#src/base/ports.ts';
+import type { PORT_PURPOSES } from '#src/conditions/firewall.ts';
 import type { Area } from '#src/conditions/types.ts';
 
 export interface HostFacts {
@@ -92,11 +93,6 @@ export interface DiskFacts {
   readonly free: number;
   readonly size: number;
 }
-
-/** The first and the last port of libvirt's default range for the memory stream. */
-export const MIGRATION_PORTS = [49152, 49215] as const;
-
-export const PORT_PURPOSES = ['sessions', 'drbd', 'dlm', 'migration', 'migration-data'] as const;
 
 /** A TCP port of this host that other nodes must be able to reach. */
 export interface NeededPort {

@@ -1,6 +1,5 @@
 /** `picket notify test`. */
-import { flag, type Infer, list, object, optional, shortText, text } from './schema.ts';
-import { nodeReport } from './status.ts';
+import { flag, type Infer, object, optional, shortText, text } from './schema.ts';
 
 export const notifyTestFields = {
   name: optional(shortText('Only the `<alert>` with this name')),
@@ -14,15 +13,4 @@ export const TestDelivery = object({
   destination: text('The address, program or URL, without secrets'),
   problem: text('Why the delivery failed; otherwise empty'),
   remedy: text(),
-});
-
-export type NotifyTestResult = Infer<typeof NotifyTestResult>;
-export const NotifyTestResult = object({
-  nodes: list(
-    object({
-      ...nodeReport('Why the node sent nothing; otherwise empty'),
-      deliveries: list(TestDelivery),
-    }),
-    'Every node in cluster.xml',
-  ),
 });

@@ -1,5 +1,5 @@
 /** The failover readiness in the status document: what would happen if a member failed now. */
-import { type Infer, list, object, oneOf, onlyTrue, optional, text, time } from './schema.ts';
+import { type Infer, list, object, oneOf, onlyTrue, optional, text } from './schema.ts';
 import { steps } from './step.ts';
 
 const state = oneOf(
@@ -66,17 +66,3 @@ export const NodeReadiness = object({
 
 export type Readiness = Infer<typeof Readiness>;
 export const Readiness = object({ state, nodes: list(NodeReadiness, 'One entry for each member') });
-
-/** The result of the trial starts of a guest on a node that could take it over. */
-export const trialFields = {
-  guest: text(),
-  state: oneOf(
-    ['proven', 'failed', 'pending', 'unknown', 'unsupported'],
-    '`unknown`: the checks get no answer. `unsupported`: only the direct checks apply to this guest.',
-  ),
-  at: optional(time('With `proven`: a successful trial, at most 30 minutes older than the last one')),
-  why: optional(text('Why the guest is not proven')),
-  omitted: optional(
-    list(text(), 'With `proven` or `unsupported`: the parts of the guest that no check covers'),
-  ),
-};

@@ -1,7 +1,7 @@
 /** Reboot plans, rolling reboots and fencing drills. */
 import { discardDeleted, excludeMigrations, nodeName, operatorName, result, stay } from './commands.ts';
 import { count, described, type Fields, flag, type Infer, list, object, optional, text } from './schema.ts';
-import { MigrationEstimate } from './status.ts';
+import { MigrationEstimate } from './shared-status.ts';
 
 const common = {
   who: optional(operatorName),

@@ -1,8 +1,8 @@
 /** The document of `picket status`: the whole cluster as one node sees it. Fields are only ever added. */
 
 import * as v from 'valibot';
-import { AREAS, type Condition as ReportedCondition } from '#src/conditions/types.ts';
-import { BackupsStatus } from './backups.ts';
+import { AREAS } from '#src/conditions/kinds.ts';
+import type { Condition as ReportedCondition } from '#src/conditions/types.ts';
 import {
   ExpectedFailover,
   FailoverStatus,
@@ -12,11 +12,10 @@ import {
   WatchdogStatus,
 } from './fencing-status.ts';
 import { OperationStatus } from './in-progress.ts';
-import { Readiness, trialFields } from './readiness.ts';
+import { Readiness } from './readiness.ts';
 import {
   described,
   duration,
-  type Fields,
   flag,
   type Infer,
   integer,
@@ -31,6 +30,7 @@ import {
   text,
   time,
 } from './schema.ts';
+import { MigrationEstimate, nodeMemory, progressFields, trialFields } from './shared-status.ts';
 import { Step, steps } from './step.ts';
 
 export const Condition = schemaOf<ReportedCondition>()(
@@ -162,23 +162,6 @@ export const NodeHealth = object({
   why: text(),
 });
 
-export type MigrationEstimate = Infer<typeof MigrationEstimate>;
-export const MigrationEstimate = object({
-  duration: duration('Expected time to transfer the memory once'),
-  memoryMiB: number('Configured memory that has yet to be transferred'),
-  bandwidthMiBps: number('Average usable bandwidth in MiB/s'),
-  assumedLinkMbps: optional(number('Assumed speed of the link in Mbit/s; absent if the speed is known')),
-});
-
-const sizes = (description: string) => described(v.record(v.string(), number()), description);
-export const nodeMemory = object({
-  capacityMiB: optional(number('Memory for managed guests, without huge pages; absent if unknown')),
-  hugePagesMiB: optional(number('Huge pages for managed guests')),
-  needs: sizes('MiB that each service with guests needs, by service ID; 0 if unknown'),
-  hugePageNeeds: optional(sizes('The part of `needs` that is backed by huge pages')),
-  migrationMiBps: optional(number('Bandwidth for all migrations off the node in MiB/s; absent if unknown')),
-});
-
 export type NodeStatus = Infer<typeof NodeStatus>;
 export const NodeStatus = object({
   id: integer(),
@@ -221,15 +204,6 @@ export const NodeStatus = object({
     }),
   ),
 });
-
-export const progressFields = {
-  percent: nullable(number('0 to 100; null while unknown')),
-  words: text('Remaining data and speed; empty while unknown'),
-  until: optional(
-    number('When the migration will be canceled, in ms since 1970; absent without a time limit'),
-  ),
-};
-export type MigrationProgressStatus = Fields<typeof progressFields>;
 
 /** A live migration, as the owner reports it. */
 export type MigrationStatus = Infer<typeof MigrationStatus>;
@@ -319,6 +293,61 @@ export const LockspaceStatus = object({
   why: text('Why the lockspace is blocked; otherwise empty'),
 });
 
+export type GuestBackupStatus = Infer<typeof GuestBackupStatus>;
+export const GuestBackupStatus = object({
+  guest: text(),
+  service: text(),
+  running: nullable(
+    object({
+      node: text('The node on which the command runs'),
+      pid: integer(),
+      since: time(),
+      target: text(),
+      percent: nullable(number('0 to 100; null while unknown')),
+    }),
+  ),
+  lastGood: nullable(
+    object({
+      at: time('When the backup started, which is the age of its data'),
+      took: duration(),
+      node: text(),
+      target: text(),
+      consistency: optional(text('frozen, crash-consistent or stopped')),
+    }),
+  ),
+  noGoodReason: optional(
+    oneOf(['damaged', 'omitted'], 'Why `lastGood` is null, unless the guest has had no backup yet'),
+  ),
+  lastFailure: nullable(
+    object(
+      { at: time(), node: text(), target: text(), error: text() },
+      'The result of the last backup, if it failed',
+    ),
+  ),
+});
+
+export type BackupScheduleStatus = Infer<typeof BackupScheduleStatus>;
+export const BackupScheduleStatus = object({
+  target: text(),
+  node: text('The node of the last run'),
+  lastRun: time('When the last run started'),
+  running: flag('That run is still in progress'),
+  next: time('The end of the last period in which a node checked the schedule'),
+  guests: list(text()),
+  failed: list(text(), 'The guests whose last scheduled backup failed'),
+  error: nullable(text('Why the first of them failed, or else why the last run failed')),
+  onlyDamage: optional(
+    flag('No run has failed, but stored backups of the `failed` guests are damaged or missing'),
+  ),
+  overdue: list(text(), 'The guests whose scheduled backup is overdue'),
+});
+
+export type BackupsStatus = Infer<typeof BackupsStatus>;
+export const BackupsStatus = object({
+  guests: list(GuestBackupStatus, 'All guests in cluster.xml'),
+  schedules: list(BackupScheduleStatus),
+});
+
 /** Something that Picket is waiting for. */
 export type Wait = Infer<typeof Wait>;
 export const Wait = object({
@@ -382,34 +411,6 @@ export const StatusDocument = object({
   degraded: optional(list(DegradedStatus, 'Degraded resources on this node, also listed in `warnings`')),
   advice: optional(list(AdvisedWarning, 'Details of some of the warnings')),
   timing: optional(described(TimingStatus, 'Heartbeat timing as measured by the queried node')),
-});
-
-/** Where a service could run and why, as the coordinator sees it. */
-export type Explanation = Infer<typeof Explanation>;
-export const Explanation = object({
-  service: text(),
-  state: text(),
-  owner: nullable(text()),
-  why: text(),
-  steps: optional(steps),
-  waits: nullable(text('Why the service has not started or stopped yet')),
-  failover: optional(text('Why the service would stay down if a node failed now; absent if it would not')),
-  rules: list(text(), 'Placement rules from cluster.xml, one line each'),
-  nodes: list(
-    object({
-      node: text(),
-      eligible: flag(),
-      owner: flag(),
-      reasons: list(text()),
-      summaries: optional(list(text(), 'The reasons in their short form, without commands')),
-      storageReady: optional(
-        flag(
-          "Whether the service's storage allows a start on the node; absent unless the node is a member and has reported since it booted",
-        ),
-      ),
-    }),
-    'The best node comes first, and ineligible nodes come last',
-  ),
 });
 
 export type ClusterEvent = Infer<typeof ClusterEvent>;

@@ -1,7 +1,7 @@
 /** The hidden commands with which libvirt's hook asks whether a guest may start. */
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
-import type { GuestVerdict } from '#src/api/types/guest-commands.ts';
+import type { GuestVerdict } from '#src/api/types/guest-results.ts';
 import { pause, readTextOrEmpty } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { readTree, textAt } from '#src/base/xml/tree.ts';

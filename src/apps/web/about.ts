@@ -4,7 +4,8 @@
 import { viewerCommand } from '#src/agents/vm/viewer-command.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { isUnavailable } from '#src/api/client-error.ts';
-import type { Explanation, NodeStatus, ServiceStatus, StatusDocument, Why } from '#src/api/types/status.ts';
+import type { Explanation } from '#src/api/types/shared-status.ts';
+import type { NodeStatus, ServiceStatus, StatusDocument, Why } from '#src/api/types/status.ts';
 import { mapTexts, oneLine } from '#src/base/safe-text.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
 import { clockTime, since } from '#src/conditions/times.ts';

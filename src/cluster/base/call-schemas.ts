@@ -1,8 +1,6 @@
 /** The arguments and replies of the calls in calls.ts. Members may run different versions, so new fields are optional. */
 import * as v from 'valibot';
-import { diskFields } from '#src/api/types/doctor.ts';
 import { finding } from '#src/api/types/guest-commands.ts';
-import { PORT_PURPOSES } from '#src/api/types/host-facts.ts';
 import { clientOperationFields } from '#src/api/types/in-progress.ts';
 import {
   flag,
@@ -19,8 +17,10 @@ import {
   text,
   union,
 } from '#src/api/types/schema.ts';
+import { diskFields } from '#src/api/types/shared-status.ts';
 import { steps } from '#src/api/types/step.ts';
 import { BLOCKED } from '#src/base/ports.ts';
+import { PORT_PURPOSES } from '#src/conditions/firewall.ts';
 import { strict } from './validation.ts';
 
 const texts = list(text());

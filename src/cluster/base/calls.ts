@@ -4,7 +4,7 @@
  */
 import * as v from 'valibot';
 import * as commands from '#src/api/types/commands.ts';
-import { drbdResource, MemberLook, PortTest } from '#src/api/types/doctor.ts';
+import type { MemberLook } from '#src/api/types/doctor.ts';
 import { acceptDevicesFields, guestDevices } from '#src/api/types/guest-commands.ts';
 import * as moves from '#src/api/types/move-plans.ts';
 import { notifyTestFields, TestDelivery } from '#src/api/types/notify.ts';
@@ -27,8 +27,9 @@ import {
   text,
   union,
 } from '#src/api/types/schema.ts';
+import { drbdResource, Explanation, PortTest } from '#src/api/types/shared-status.ts';
 import { shutdownFields } from '#src/api/types/shutdown.ts';
-import { Explanation, StatusDocument } from '#src/api/types/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import * as web from '#src/api/types/web-links.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { LONGEST_MIGRATION_MS } from '#src/config/services/migration-limits.ts';
@@ -80,6 +81,8 @@ function migrating<C>(call: C): C {
 }
 
 const none = object({});
+/** Only the reporter sends the call, and it validates the reply (reporting/context.ts). */
+const forReporter = <Reply>() => none as Schema<Reply>;
 const texts = list(text());
 const guest = object({ guest: text() });
 const digest = object({ digest: text() });
@@ -288,7 +291,7 @@ export const CALLS = {
   alerts: member(AlertReport, none),
 
   /** The timeout covers the member's own limit (REPLY_MS) and the round trip. */
-  doctor: member(none, MemberLook, 25_000),
+  doctor: member(none, forReporter<MemberLook>(), 25_000),
   /** Passes on the faults that doctor has found between the members. The member publishes its warnings, and returns its status. */
   'doctor-publish': member(
     object({
@@ -296,7 +299,7 @@ export const CALLS = {
       skewed: texts,
       blocked: list(PortTest),
     }),
-    object({ status: StatusDocument }),
+    forReporter<{ readonly status: StatusDocument }>(),
     10_000,
   ),
   /** With `hasChanged`, the caller's own summary has changed, so the member requests it. */

@@ -3,7 +3,7 @@
  * no message for them, so the key takes the place of a service ID, and the value is in `reason`.
  */
 import { number, object, type Schema, text } from '#src/api/types/schema.ts';
-import { type MigrationProgressStatus, nodeMemory, progressFields } from '#src/api/types/status.ts';
+import { type MigrationProgressStatus, nodeMemory, progressFields } from '#src/api/types/shared-status.ts';
 import { parseJson } from '#src/base/json.ts';
 import type { ReportRequest } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';

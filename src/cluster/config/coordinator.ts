@@ -3,7 +3,8 @@
  * all of them atomically. The coordinator also selects the first version of a cluster that has never had an active one,
  * and waits for members that are not using the active version yet.
  */
-import type { ConfigNodeCheck, ConfigPushCommand, ConfigPushResult } from '#src/api/types/commands.ts';
+import type { ConfigPushCommand } from '#src/api/types/commands.ts';
+import type { ConfigNodeCheck, ConfigPushResult } from '#src/api/types/config-results.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import { type Cancel, type Millis, pause } from '#src/base/ports.ts';
 import { MOST_ADDED_SERVICES, TOO_LONG_HINT, tooLong } from '#src/base/size.ts';

@@ -1,6 +1,6 @@
 /** Reloads the configuration and the keys of a running daemon, and restarts the daemon. */
 
-import type { ConfigPushResult, ReloadResult, RestartResult } from '#src/api/types/commands.ts';
+import type { ConfigPushResult, ReloadResult, RestartResult } from '#src/api/types/config-results.ts';
 import { type Configuration, nameOf } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';

@@ -1,5 +1,5 @@
 /** `picket config diff`: computes the effect of pushing a file. */
-import type { ConfigDiff, ConfigServiceDiff } from '#src/api/types/commands.ts';
+import type { ConfigDiff, ConfigServiceDiff } from '#src/api/types/config-results.ts';
 import { duration, took } from '#src/base/elapsed-time.ts';
 import { sameJson } from '#src/base/json.ts';
 import type { Clock } from '#src/base/ports.ts';

@@ -1,5 +1,5 @@
 /** Checks a cluster.xml against the members' hosts. Each daemon inspects its own host and changes nothing. */
-import type { ConfigNodeCheck, ConfigPushResult } from '#src/api/types/commands.ts';
+import type { ConfigNodeCheck, ConfigPushResult } from '#src/api/types/config-results.ts';
 import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { TextToCheck } from '#src/cluster/base/configuration.ts';

@@ -4,12 +4,8 @@
  */
 
 import type { HandlersOf } from '#src/api/operations.ts';
-import type {
-  ConfigDocument,
-  ConfigNodeCheck,
-  ConfigPushCommand,
-  ConfigPushResult,
-} from '#src/api/types/commands.ts';
+import type { ConfigPushCommand } from '#src/api/types/commands.ts';
+import type { ConfigDocument, ConfigNodeCheck, ConfigPushResult } from '#src/api/types/config-results.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { HistoryEntry } from '#src/cluster/base/config-history.ts';

@@ -4,7 +4,8 @@
  * no version number, so that a command suggested by status remains correct if the active version changes.
  */
 import type { ConfigRestoreCommand } from '#src/api/operations.ts';
-import type { ConfigPushCommand, ConfigPushResult } from '#src/api/types/commands.ts';
+import type { ConfigPushCommand } from '#src/api/types/commands.ts';
+import type { ConfigPushResult } from '#src/api/types/config-results.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import type { HistoryEntry } from '#src/cluster/base/config-history.ts';
 import { type ConfigurationSource, nameOf } from '#src/cluster/base/configuration.ts';

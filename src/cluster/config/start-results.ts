@@ -1,5 +1,5 @@
 /** Reports services that fail to start after a push, because the operator expects the services to run as well. */
-import type { ConfigPushResult } from '#src/api/types/commands.ts';
+import type { ConfigPushResult } from '#src/api/types/config-results.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';

@@ -1,6 +1,6 @@
 /** Keeps each writable disk to one user (S1): when the configuration changes, at each start, and in libvirt's hook. */
 import { error, type GuestFinding } from '#src/api/types/guest-checks.ts';
-import type { GuestVerdict } from '#src/api/types/guest-commands.ts';
+import type { GuestVerdict } from '#src/api/types/guest-results.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';

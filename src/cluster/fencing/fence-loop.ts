@@ -6,7 +6,8 @@ import type { Millis } from '#src/base/ports.ts';
 import { LET_IN_RECORD, type LetIn } from '#src/cluster/ledger/fence-record.ts';
 import { type FenceFacts, fenceFacts } from '#src/cluster/ledger/records.ts';
 import { times } from '#src/conditions/format.ts';
-import { type ClusterConfig, FENCE_LOOP_LIMIT } from '#src/config/model.ts';
+import { FENCE_LOOP_LIMIT } from '#src/config/defaults.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 /** The period in which fences are counted. */

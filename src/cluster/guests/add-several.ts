@@ -1,11 +1,6 @@
 /** Adds several guests with one inspection of the nodes, whose trial starts they share, and one change of cluster.xml. */
-import type {
-  GuestAddCommand,
-  GuestAddResult,
-  GuestsResult,
-  SeveralGuestsCommand,
-  SeveralGuestsResult,
-} from '#src/api/types/guest-commands.ts';
+import type { GuestAddCommand, SeveralGuestsCommand } from '#src/api/types/guest-commands.ts';
+import type { GuestAddResult, GuestsResult, SeveralGuestsResult } from '#src/api/types/guest-results.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { addGuests } from '#src/config/edit/add-guest.ts';
 import { parseFlag } from '#src/config/reading/attribute-values.ts';

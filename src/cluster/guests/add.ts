@@ -1,6 +1,7 @@
 /** `picket guest add`: checks the guest for problems, adds it to cluster.xml, and pushes the result. */
 import type { GuestFinding, GuestReport } from '#src/api/types/guest-checks.ts';
-import type { GuestAddCommand, GuestAddResult } from '#src/api/types/guest-commands.ts';
+import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
+import type { GuestAddResult } from '#src/api/types/guest-results.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import type { AgentRegistry } from '#src/config/agent.ts';

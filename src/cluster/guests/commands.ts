@@ -13,7 +13,8 @@ import {
   type HostGuests,
   warning,
 } from '#src/api/types/guest-checks.ts';
-import type { GuestAddCommand, GuestsResult } from '#src/api/types/guest-commands.ts';
+import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
+import type { GuestsResult } from '#src/api/types/guest-results.ts';
 import type { Files, Host } from '#src/base/ports.ts';
 import { mapInSlices, startSlices } from '#src/base/time-slices.ts';
 import { find, readTree } from '#src/base/xml/tree.ts';

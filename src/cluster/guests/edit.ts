@@ -4,7 +4,8 @@
  */
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
-import type { GuestDefinition, GuestEditCommand, GuestEditResult } from '#src/api/types/guest-commands.ts';
+import type { GuestEditCommand } from '#src/api/types/guest-commands.ts';
+import type { GuestDefinition, GuestEditResult } from '#src/api/types/guest-results.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import { createQueue } from '#src/base/queue.ts';
 import { nearest } from '#src/base/suggest.ts';

@@ -4,7 +4,7 @@
  * guest's disks.
  */
 
-import type { GuestVerdict } from '#src/api/types/guest-commands.ts';
+import type { GuestVerdict } from '#src/api/types/guest-results.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { needsCleanup, whyOf } from '#src/cluster/services/clean-up.ts';
 import { type Advice, advise, messageOf } from '#src/conditions/advise.ts';

@@ -1,5 +1,5 @@
 /** Returns the definition and the firmware state from which a stopped guest would start, for its backup. */
-import type { StoredState } from '#src/api/types/guest-commands.ts';
+import type { StoredState } from '#src/api/types/guest-results.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { guestRecord, lastUsage } from '#src/cluster/ledger/guest-records.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';

@@ -2,8 +2,9 @@
  * Tests the TCP ports between all members for `picket doctor`. The queried node directs the test: each member lists its
  * ports, connects to those of the others, and listens briefly where no service does.
  */
-import type { PortReport, PortTest } from '#src/api/types/doctor.ts';
+import type { PortReport } from '#src/api/types/doctor.ts';
 import type { NeededPort } from '#src/api/types/host-facts.ts';
+import type { PortTest } from '#src/api/types/shared-status.ts';
 import {
   type Address,
   type Cancel,

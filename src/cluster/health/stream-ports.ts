@@ -5,14 +5,14 @@
  * libvirt selects the lowest free port some time before QEMU binds it, and QEMU treats any connection as the migration.
  * A test therefore connects only to its own listener, and uses the first port only while no guest migrates to the target.
  */
-import { MIGRATION_PORTS } from '#src/api/types/host-facts.ts';
+
 import { canonicalIp } from '#src/base/address.ts';
 import { type Host, isBlocked, type Probes, readTextOrEmpty } from '#src/base/ports.ts';
 import { createQueue } from '#src/base/queue.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { allowPort, type BlockedStream, cannotConnect } from '#src/conditions/firewall.ts';
+import { allowPort, type BlockedStream, cannotConnect, MIGRATION_PORTS } from '#src/conditions/firewall.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { detectFirewall } from './firewall.ts';
 import { createPortResponder } from './port-tests.ts';

@@ -1,5 +1,5 @@
 /** The memory figures of each node, kept in the ledger (`memory:ID`). See resources/rules/memory.ts. */
-import { nodeMemory } from '#src/api/types/status.ts';
+import { nodeMemory } from '#src/api/types/shared-status.ts';
 import { kindOfSchema } from '#src/cluster/base/validation.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';

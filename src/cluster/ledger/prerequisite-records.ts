@@ -5,7 +5,8 @@
 import { type Infer, object, oneOf, onlyTrue, optional, record, text } from '#src/api/types/schema.ts';
 import { sameJson } from '#src/base/json.ts';
 import { kindOfSchema } from '#src/cluster/base/validation.ts';
-import { COPY_FAULTS, type Unready } from '#src/config/agent.ts';
+import { COPY_FAULTS } from '#src/conditions/kinds.ts';
+import type { Unready } from '#src/config/agent.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 const reason = optional(text());

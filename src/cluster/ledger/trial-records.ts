@@ -3,8 +3,8 @@
  * fitness-records.ts. This record distinguishes a guest without faults from one that has not been checked.
  */
 
-import { trialFields } from '#src/api/types/readiness.ts';
 import { type Infer, list, number, object, optional, text } from '#src/api/types/schema.ts';
+import { trialFields } from '#src/api/types/shared-status.ts';
 import { kindOfSchema } from '#src/cluster/base/validation.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';

@@ -30,7 +30,6 @@ import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { eitherTimer, type OwnTimer } from './bmc-timer.ts';
 import { keeperKeys, keeperSettings } from './keeper-settings.ts';
-import { WITNESS } from './lease-keeper.ts';
 import { createNoQuorum } from './no-quorum.ts';
 import { yieldToPeer } from './precedence.ts';
 import { type RoleKeeper, type RoleKeeperDeps, startRoleKeeper } from './role-keeper.ts';
@@ -38,7 +37,7 @@ import { createTimerFeeder } from './timer-feeder.ts';
 import { createQuorumWatch, type QuorumWatch, type QuorumWatchDeps } from './watch.ts';
 import { createWatchdogController, type WatchdogController } from './watchdog-controller.ts';
 import { createWatchdogNotes } from './watchdog-note.ts';
-import { type Support, supportOf } from './watchdog-policy.ts';
+import { type Support, supportOf, WITNESS } from './watchdog-policy.ts';
 import { createWatchdogTest } from './watchdog-test.ts';
 
 export interface QuorumControllerDeps

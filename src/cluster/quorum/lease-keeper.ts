@@ -25,7 +25,7 @@ import type { DerivedKey } from '#src/wire/keys.ts';
 import { createSealer, type Sealer } from '#src/wire/seal.ts';
 import { decodeWitnessAnswer, encodeWitnessRequest } from '#src/wire/witness-codec.ts';
 import type { WitnessAnswer } from '#src/wire/witness-types.ts';
-import { supportOf } from './watchdog-policy.ts';
+import { supportOf, WITNESS } from './watchdog-policy.ts';
 
 /** A keeper keeps running during a package upgrade, so these fields must keep their meaning. */
 export interface KeeperSettings {
@@ -67,8 +67,6 @@ interface Route {
 const INTERVAL_MS: Millis = 500;
 /** The witness tracks sequence numbers by incarnation, so the keeper uses a start counter that no daemon reaches. */
 const FIRST_COUNT = 2 ** 31;
-/** The witness among the voters, where the others are node IDs. */
-export const WITNESS = 0;
 
 /** Resolves when the watchdog has been disarmed. */
 export async function runLeaseKeeper(deps: LeaseKeeperDeps): Promise<void> {

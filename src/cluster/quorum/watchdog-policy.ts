@@ -10,6 +10,9 @@ import type { Millis } from '#src/base/ports.ts';
 import { judgeQuorum, type Votes } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
+/** The witness among the voters, where the others are node IDs. */
+export const WITNESS = 0;
+
 export interface FeedingInput {
   /** Current time, monotonic ms. */
   readonly now: Millis;

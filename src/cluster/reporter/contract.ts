@@ -3,13 +3,12 @@
  * process, so all arguments and results must be plain data.
  */
 import type { HandlersOf } from '#src/api/operations.ts';
-import type { BackupsStatus } from '#src/api/types/backups.ts';
+import type { ConfigPreview } from '#src/api/types/config-results.ts';
 import type { StrayCopy } from '#src/api/types/doctor.ts';
 import type { FitQuestion, GuestFinding, HostFits } from '#src/api/types/guest-checks.ts';
 import type { HostFacts } from '#src/api/types/host-facts.ts';
 import type { Readiness } from '#src/api/types/readiness.ts';
-import type { ConfigPreview } from '#src/api/types/rolling.ts';
-import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
+import type { BackupsStatus, ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { CallError } from '#src/cluster/base/call-error.ts';
 import type { MemberPreview } from '#src/cluster/base/call-schemas.ts';

@@ -1,7 +1,8 @@
 /** The read-only view of the core that the reporting parts get. It is plain data, because it is copied to their process. */
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
 import type { OperationStatus } from '#src/api/types/in-progress.ts';
-import type { MigrationProgressStatus, StatusDocument, WitnessStatus } from '#src/api/types/status.ts';
+import type { MigrationProgressStatus } from '#src/api/types/shared-status.ts';
+import type { StatusDocument, WitnessStatus } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { Observation } from '#src/cluster/fencing/signs-of-life.ts';
 import type { DeviceFault } from '#src/cluster/ledger/device-records.ts';

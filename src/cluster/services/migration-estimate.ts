@@ -2,7 +2,7 @@
  * Estimates how long the migrations off a node take. It assumes that the configured memory is transferred once. Unused
  * memory makes a migration faster, and memory that the guest keeps changing makes it slower.
  */
-import type { MigrationEstimate } from '#src/api/types/status.ts';
+import type { MigrationEstimate } from '#src/api/types/shared-status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';

@@ -2,7 +2,7 @@
  * Tracks the progress of live migrations for status. The source broadcasts it at most twice per second, and it is never
  * stored. The ledger records only that a service is migrating.
  */
-import type { MigrationProgressStatus } from '#src/api/types/status.ts';
+import type { MigrationProgressStatus } from '#src/api/types/shared-status.ts';
 import type { Clock, Millis } from '#src/base/ports.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';

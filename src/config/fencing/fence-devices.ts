@@ -1,6 +1,7 @@
 /** `<fencedevices>` and `<fence_daemon>`: the devices that fence nodes, and the delays before fencing. */
 import { durationHelp, parseDuration } from '#src/base/duration.ts';
 import type { Millis } from '#src/base/ports.ts';
+import { FENCE_LOOP_LIMIT } from '#src/config/defaults.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import {
   FENCE_ACTIONS,
@@ -9,7 +10,7 @@ import {
   FENCEDEVICES,
   OLD_FENCE_ACTIONS,
 } from '../grammar/nodes.ts';
-import { FENCE_LOOP_LIMIT, type FencingConfig } from '../model.ts';
+import type { FencingConfig } from '../model.ts';
 import { oneOf } from '../reading/attribute-values.ts';
 import { type Attributes, readAttributes } from '../reading/attributes.ts';
 import { expectNoChildren, readChildren } from '../reading/children.ts';

@@ -1,5 +1,5 @@
 /** Derives the backups in the status, and their warnings, from the records. Every member derives the same. */
-import type { BackupScheduleStatus, BackupsStatus, GuestBackupStatus } from '#src/api/types/backups.ts';
+import type { BackupScheduleStatus, BackupsStatus, GuestBackupStatus } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { condition } from '#src/conditions/catalog.ts';

@@ -1,5 +1,6 @@
 /** The inspections of the clocks and of the storage ports, which each need a second member. */
-import type { ClockDifference, PortReport, PortTest } from '#src/api/types/doctor.ts';
+import type { ClockDifference, PortReport } from '#src/api/types/doctor.ts';
+import type { PortTest } from '#src/api/types/shared-status.ts';
 import { isBlocked } from '#src/base/ports.ts';
 import { MAX_SKEW_MS } from '#src/cluster/health/peer-warnings.ts';
 import { condition } from '#src/conditions/catalog.ts';

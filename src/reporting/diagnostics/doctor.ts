@@ -3,8 +3,9 @@
  * resulting conditions, and reports its status and the facts about its host.
  */
 import type { HandlersOf } from '#src/api/operations.ts';
-import type { ClockDifference, DoctorNode, MemberLook, PortTest } from '#src/api/types/doctor.ts';
+import type { ClockDifference, DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
 import type { NeededPort } from '#src/api/types/host-facts.ts';
+import type { PortTest } from '#src/api/types/shared-status.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Millis, pause, waitAtMost } from '#src/base/ports.ts';
 import { mapTexts } from '#src/base/safe-text.ts';

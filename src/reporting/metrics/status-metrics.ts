@@ -2,10 +2,10 @@
 
 import { METRICS } from '#src/api/metrics/catalog.ts';
 import { type Metric, metric, type Sample, seconds, stateSamples } from '#src/api/metrics/exposition.ts';
-import type { GuestBackupStatus } from '#src/api/types/backups.ts';
 import type { FailoverStatus, FenceStatus } from '#src/api/types/fencing-status.ts';
 import type {
   DegradedStatus,
+  GuestBackupStatus,
   NodeStatus,
   Percentiles,
   ServiceStatus,

@@ -1,5 +1,5 @@
 /** Derives the facts for the failover readiness that would hold after a change of cluster.xml. */
-import type { ConfigPreview } from '#src/api/types/rolling.ts';
+import type { ConfigPreview } from '#src/api/types/config-results.ts';
 import type { MemberPreview } from '#src/cluster/base/call-schemas.ts';
 import { nodeChanges } from '#src/cluster/config/restart-parts.ts';
 import { type DeviceFault, deviceFaults, devicesKey } from '#src/cluster/ledger/device-records.ts';

@@ -1,5 +1,5 @@
 /** The time that the migrations off a node in standby still need, as every member shows it. */
-import type { MigrationEstimate, MigrationProgressStatus } from '#src/api/types/status.ts';
+import type { MigrationEstimate, MigrationProgressStatus } from '#src/api/types/shared-status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';

@@ -2,14 +2,13 @@
 
 import type { ExplainResult } from '#src/api/types/commands.ts';
 import type { Readiness } from '#src/api/types/readiness.ts';
-import type { Explanation } from '#src/api/types/status.ts';
+import type { Explanation } from '#src/api/types/shared-status.ts';
 import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
 import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import type { Actions } from '#src/cluster/reporter/contract.ts';
 import { whyOf } from '#src/cluster/services/clean-up.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { advise } from '#src/conditions/advise.ts';
-import { outcomeText } from '#src/conditions/readiness.ts';
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { withInherited } from '#src/config/services/inherited.ts';
@@ -20,6 +19,7 @@ import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { summaries } from '#src/resources/rules/placement.ts';
 import { createServiceIndex } from '#src/resources/rules/service-index.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
+import { outcomeText } from '#src/views/readiness-text.ts';
 import type { PartContext } from '../part.ts';
 
 export interface ExplainDeps {

@@ -1,6 +1,6 @@
 /** Explains why a running service stays on its node although it belongs on another one, after a standby or by its failover domain. */
 
-import type { Explanation } from '#src/api/types/status.ts';
+import type { Explanation } from '#src/api/types/shared-status.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';

@@ -1,6 +1,7 @@
 /** Explains why a service runs on its node, or why it is not running, and what to do about it. */
 
-import type { Explanation, Why } from '#src/api/types/status.ts';
+import type { Explanation } from '#src/api/types/shared-status.ts';
+import type { Why } from '#src/api/types/status.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { cutOffFromClients } from '#src/cluster/ledger/network-records.ts';

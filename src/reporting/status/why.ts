@@ -3,7 +3,8 @@
  * on every node and survives a restart. Only the ranking of nodes is requested from the coordinator.
  */
 import type { ClusterControl } from '#src/api/operations.ts';
-import type { Explanation, Why } from '#src/api/types/status.ts';
+import type { Explanation } from '#src/api/types/shared-status.ts';
+import type { Why } from '#src/api/types/status.ts';
 import { type Millis, waitAtMost } from '#src/base/ports.ts';
 import { nearest } from '#src/base/suggest.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';

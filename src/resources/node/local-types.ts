@@ -278,7 +278,3 @@ export interface LocalDeps {
   readonly needsReset?: (why: string) => void;
   readonly reported: (event: LocalEvent) => void;
 }
-
-export function treeFailure(reason: string): TreeResult {
-  return { ok: false, reason, dropped: false };
-}

@@ -8,10 +8,11 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import type { Migrant } from '#src/resources/migratable.ts';
 import type { LocalPhase, LocalStep } from './local-machine.ts';
-import { type ProbeResult, type TreeResult, treeFailure } from './local-types.ts';
+import type { ProbeResult, TreeResult } from './local-types.ts';
 import type { Monitoring } from './monitoring.ts';
 import type { Order } from './order-queue.ts';
 import type { ResourceRunner, Work } from './resource-runner.ts';
+import { treeFailure } from './tree-runner.ts';
 
 export interface Migrating {
   readonly id: string;

@@ -8,7 +8,7 @@ import type { ServiceState } from '#src/resources/service-entry.ts';
 import { createChanger, isTouched } from './config-change.ts';
 import type { NotedOperation } from './journal-format.ts';
 import { advance, INITIAL, type LocalPhase, type LocalStep } from './local-machine.ts';
-import { type LocalDeps, type ProbeResult, type TreeResult, treeFailure } from './local-types.ts';
+import type { LocalDeps, ProbeResult, TreeResult } from './local-types.ts';
 import { createLocalMigration } from './migration.ts';
 import type { Monitoring } from './monitoring.ts';
 import type { OperationJournal } from './operation-journal.ts';
@@ -18,7 +18,15 @@ import type { Work } from './resource-runner.ts';
 import { createSubtreeRecovery, type SubtreeRecovery } from './subtree-recovery.ts';
 import { cancelRetries, forgetParts, isDown, resetSubtrees, type SubtreeState } from './subtree-state.ts';
 import { probeTree } from './tree-probe.ts';
-import { type StopResult, startAll, startTree, stopStrays, stopTree, type TreeDeps } from './tree-runner.ts';
+import {
+  type StopResult,
+  startAll,
+  startTree,
+  stopStrays,
+  stopTree,
+  type TreeDeps,
+  treeFailure,
+} from './tree-runner.ts';
 
 export interface Local {
   readonly id: string;

@@ -12,12 +12,12 @@ import { stopOrderOf } from '#src/config/resources/order.ts';
 import { chooseForSubtree, type Place, placesOf, subtreeOf } from '#src/resources/independent.ts';
 import type { ServicePart } from '#src/resources/service-entry.ts';
 import type { LocalPhase } from './local-machine.ts';
-import { type LocalEvent, type TreeResult, treeFailure } from './local-types.ts';
+import type { LocalEvent, TreeResult } from './local-types.ts';
 import type { Monitoring } from './monitoring.ts';
 import type { Order } from './order-queue.ts';
 import type { Work } from './resource-runner.ts';
 import { type SubtreeState, setPart, unwatched } from './subtree-state.ts';
-import { startAll, stopAll, type TreeDeps } from './tree-runner.ts';
+import { startAll, stopAll, type TreeDeps, treeFailure } from './tree-runner.ts';
 
 /** The fields of a local service that recovery needs. */
 export interface Recoverable {

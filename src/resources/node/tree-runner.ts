@@ -211,3 +211,7 @@ function describeFailure(resource: ResourceConfig, op: 'start' | 'stop' | undefi
 function interrupted(): TreeResult {
   return { ok: false, reason: 'the start was interrupted by a stop', dropped: false };
 }
+
+export function treeFailure(reason: string): TreeResult {
+  return { ok: false, reason, dropped: false };
+}

@@ -3,7 +3,7 @@ import { type State, state } from '#src/api/state-condition.ts';
 import type { NodeReadiness, ReadinessCause } from '#src/api/types/readiness.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Code, hasCode } from '#src/conditions/catalog.ts';
-import { outcomeText, readinessSummary } from '#src/conditions/readiness.ts';
+import { outcomeText, readinessSummary } from '#src/views/readiness-text.ts';
 
 export function readinessStates(status: StatusDocument): readonly State[] {
   const { readiness, view } = status;

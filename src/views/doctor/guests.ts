@@ -5,7 +5,7 @@ import {
   type GuestReport,
   whyUnchecked,
 } from '#src/api/types/guest-checks.ts';
-import type { GuestsResult } from '#src/api/types/guest-commands.ts';
+import type { GuestsResult } from '#src/api/types/guest-results.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { legacy, legacyFixSteps } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';

@@ -1,10 +1,10 @@
 /** Evaluates the tests of the TCP ports between the members, and names the UDP port of an unreachable witness. */
-import type { PortReport, PortTest } from '#src/api/types/doctor.ts';
-import { MIGRATION_PORTS } from '#src/api/types/host-facts.ts';
+import type { PortReport } from '#src/api/types/doctor.ts';
+import type { PortTest } from '#src/api/types/shared-status.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { isBlocked } from '#src/base/ports.ts';
 import { condition, hasCode } from '#src/conditions/catalog.ts';
-import { cannotConnect, listRules, openingSteps } from '#src/conditions/firewall.ts';
+import { cannotConnect, listRules, MIGRATION_PORTS, openingSteps } from '#src/conditions/firewall.ts';
 import { listed } from '#src/conditions/format.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import { statesOf } from '#src/views/derived/states.ts';

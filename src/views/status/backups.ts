@@ -1,6 +1,5 @@
 /** The backups in `picket status`: one line for the whole cluster, or with `--all`, one row for each guest. */
-import type { BackupsStatus, GuestBackupStatus } from '#src/api/types/backups.ts';
-import type { StatusDocument } from '#src/api/types/status.ts';
+import type { BackupsStatus, GuestBackupStatus, StatusDocument } from '#src/api/types/status.ts';
 import { ageText } from '#src/base/elapsed-time.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { firstOf } from '#src/conditions/format.ts';

@@ -6,12 +6,12 @@ import type { Advice } from '#src/conditions/advise.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { outcomeText, readinessSummary } from '#src/conditions/readiness.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { since } from '#src/conditions/times.ts';
 import { trialsSummary, trialText, untestedParts } from '#src/conditions/trials.ts';
 import type { PowerLoss } from '#src/config/fencing/power-loss.ts';
 import { addsDetail, downFor, isReported, readinessStates } from '#src/views/derived/readiness.ts';
+import { outcomeText, readinessSummary } from '#src/views/readiness-text.ts';
 
 /** The readiness as one line, if it is not a problem. */
 export function readinessNote(status: StatusDocument): string | undefined {

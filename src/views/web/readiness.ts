@@ -2,7 +2,7 @@
 
 import type { Readiness } from '#src/api/types/readiness.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { readinessSummary } from '#src/conditions/readiness.ts';
+import { readinessSummary } from '#src/views/readiness-text.ts';
 import { readinessNote, trialLines } from '#src/views/status/readiness.ts';
 import type { Cell, ReadinessView } from './model.ts';
 

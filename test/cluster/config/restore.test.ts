@@ -1,6 +1,6 @@
 /** `picket config restore` applies an earlier version under the next number, or restores the file of a node. */
 import { expect, test } from 'vitest';
-import type { ConfigPushResult } from '#src/api/types/commands.ts';
+import type { ConfigPushResult } from '#src/api/types/config-results.ts';
 import { configText } from '#src/sim/daemon-run.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';

@@ -1,6 +1,6 @@
 /** The plan of a change shows what status would report afterward. */
 import { expect, test } from 'vitest';
-import type { ConfigApplyResult } from '#src/api/types/rolling.ts';
+import type { ConfigApplyResult } from '#src/api/types/config-results.ts';
 import { previewLines } from '#src/apps/cli/rolling/preview-text.ts';
 import type { ClusterConfig, FenceDevice } from '#src/config/model.ts';
 import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';

@@ -1,6 +1,7 @@
 /** A node change does not cost the cluster its quorum, whichever client requests it. */
 import { expect, test } from 'vitest';
-import type { ConfigApplyCommand, ConfigApplyResult } from '#src/api/types/rolling.ts';
+import type { ConfigApplyResult } from '#src/api/types/config-results.ts';
+import type { ConfigApplyCommand } from '#src/api/types/rolling.ts';
 import { nodeChangeObjection } from '#src/cluster/operations/rolling/mixed-settings.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';

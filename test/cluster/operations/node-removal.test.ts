@@ -1,6 +1,7 @@
 /** The daemon drops no DRBD copy silently, whichever client removes the node. */
 import { expect, test } from 'vitest';
-import type { ConfigApplyCommand, ConfigApplyResult } from '#src/api/types/rolling.ts';
+import type { ConfigApplyResult } from '#src/api/types/config-results.ts';
+import type { ConfigApplyCommand } from '#src/api/types/rolling.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { configText } from '#src/sim/daemon-run.ts';

@@ -1,5 +1,5 @@
 /** Versions of a simulated cluster's configuration, and an operator who pushes them. */
-import type { ConfigPushResult } from '#src/api/types/commands.ts';
+import type { ConfigPushResult } from '#src/api/types/config-results.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { serviceConfig } from '#src/sim/cluster-config.ts';

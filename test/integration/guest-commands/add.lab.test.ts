@@ -1,7 +1,7 @@
 /** `picket guest list`, `guest add` and `doctor` against the real libvirt of two hosts. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { GuestAddResult, GuestsResult } from '#src/api/types/guest-commands.ts';
+import type { GuestAddResult, GuestsResult } from '#src/api/types/guest-results.ts';
 import { type BareHosts, createBareHosts } from '#test/lab/bare-hosts.ts';
 import type { Lab } from '#test/lab/lab.ts';
 import { type LibvirtHosts, libvirtMissing } from '#test/lab/libvirt.ts';

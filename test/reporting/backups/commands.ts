@@ -1,6 +1,7 @@
 /** A simulated cluster with guests, and backup commands that a test drives step by step. */
-import type { BackupReport, GuestBackupStatus } from '#src/api/types/backups.ts';
+import type { BackupReport } from '#src/api/types/backups.ts';
 import type { BackupTurn, CommandResult } from '#src/api/types/commands.ts';
+import type { GuestBackupStatus } from '#src/api/types/status.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { BACKUP_PROGRAM } from '#src/sim/backups.ts';
 import type { World } from '#src/sim/world-type.ts';

@@ -2,13 +2,13 @@
 import { expect, test } from 'vitest';
 import { NO_LOG } from '#src/base/ports.ts';
 import { fitnessKey, fitnessRecord } from '#src/cluster/ledger/fitness-records.ts';
-import { readinessSummary } from '#src/conditions/readiness.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { assessMembers, type VerdictInput } from '#src/reporting/readiness/verdict.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { simulatedAgents } from '#src/sim/daemon-run.ts';
+import { readinessSummary } from '#src/views/readiness-text.ts';
 import { ledgerOf, record, view } from '#test/membership/support/samples.ts';
 import { entry, NOW } from '#test/resources/service-samples.ts';
 

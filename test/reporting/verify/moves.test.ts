@@ -1,9 +1,9 @@
 /** The effect of a published difference between DRBD copies on moves, reboots and failovers. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { readinessSummary } from '#src/conditions/readiness.ts';
 import { drbdResourcesOf } from '#src/config/guests.ts';
 import { REGISTRY } from '#src/reporting/registry.ts';
 import { publishDifferences } from '#src/reporting/verify/differences.ts';
+import { readinessSummary } from '#src/views/readiness-text.ts';
 import { asked, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { guestOnDrbd, powerLosses } from '#test/cluster/support/guests.ts';
 

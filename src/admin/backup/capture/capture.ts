@@ -7,7 +7,7 @@ import { progressMeter } from '#src/admin/storage/progress.ts';
 import { sizeText } from '#src/admin/storage/values.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError, retryTemporary } from '#src/api/client-error.ts';
-import type { StoredState } from '#src/api/types/guest-commands.ts';
+import type { StoredState } from '#src/api/types/guest-results.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Clock, HostError, type Millis, pause } from '#src/base/ports.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';

@@ -1,7 +1,8 @@
 /** Decides on which node a guest is read, and whether a later status invalidates that. */
 import { fail } from '#src/admin/storage/node.ts';
-import type { StoredState } from '#src/api/types/guest-commands.ts';
-import type { Explanation, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import type { StoredState } from '#src/api/types/guest-results.ts';
+import type { Explanation } from '#src/api/types/shared-status.ts';
+import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import type { KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';

@@ -2,7 +2,7 @@
  * The messages between `picket guest backup` and `picket backup-helper`, which exports one guest on the node that has
  * its disks. Each message is a line of JSON, and an empty line is a keepalive. The nodes may run different releases.
  */
-import type { StoredState } from '#src/api/types/guest-commands.ts';
+import type { StoredState } from '#src/api/types/guest-results.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { backupPaths } from '#src/libvirt/backup-record.ts';
 import { checksum } from '#src/wire/checksum.ts';

@@ -1,7 +1,7 @@
 /** `picket check`: reports all problems in a cluster.xml, missing host prerequisites, and problems with the key. */
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
-import type { ConfigNodeCheck } from '#src/api/types/commands.ts';
+import type { ConfigNodeCheck } from '#src/api/types/config-results.ts';
 import { formatDuration } from '#src/base/duration.ts';
 import type { Files } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';

@@ -1,7 +1,7 @@
 /** `picket config show|diff|push|restore|history`: the configuration of a running cluster. */
 import type { Command } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
-import type { ConfigDocument, ConfigPushResult, ConfigVersion } from '#src/api/types/commands.ts';
+import type { ConfigDocument, ConfigPushResult, ConfigVersion } from '#src/api/types/config-results.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { since, stamp } from '#src/conditions/times.ts';
 import { createClock } from '#src/host/clock.ts';

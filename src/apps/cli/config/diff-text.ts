@@ -1,5 +1,5 @@
 /** The output of `picket config diff`: the effect of a push on each service, and any reasons to refuse it. */
-import type { ConfigDiff, ConfigServiceDiff } from '#src/api/types/commands.ts';
+import type { ConfigDiff, ConfigServiceDiff } from '#src/api/types/config-results.ts';
 
 export function diffLines(diff: ConfigDiff): readonly string[] {
   const { from, to, services, others, objections } = diff;

@@ -2,7 +2,7 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { DoctorResult } from '#src/api/types/doctor.ts';
-import type { GuestsResult } from '#src/api/types/guest-commands.ts';
+import type { GuestsResult } from '#src/api/types/guest-results.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';

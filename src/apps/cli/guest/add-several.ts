@@ -1,6 +1,6 @@
 /** `picket guest add` for several guests. */
 import type { ControlClient } from '#src/api/client.ts';
-import type { GuestAddResult, SeveralGuestsResult } from '#src/api/types/guest-commands.ts';
+import type { GuestAddResult, SeveralGuestsResult } from '#src/api/types/guest-results.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { parseFlag } from '#src/config/reading/attribute-values.ts';
 import { isConfirmed } from '../fencing/commands.ts';

@@ -1,6 +1,7 @@
 /** `picket guest add` for one guest. */
 import type { ControlClient } from '#src/api/client.ts';
-import type { GuestAddCommand, GuestAddResult } from '#src/api/types/guest-commands.ts';
+import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
+import type { GuestAddResult } from '#src/api/types/guest-results.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { differingSettings } from '#src/config/services/guest-settings.ts';

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { GuestReport } from '#src/api/types/guest-checks.ts';
-import type { GuestsResult } from '#src/api/types/guest-commands.ts';
+import type { GuestsResult } from '#src/api/types/guest-results.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { type Cell, columns, type Palette } from '#src/views/columns.ts';
 import { CliError } from '../shared/run.ts';

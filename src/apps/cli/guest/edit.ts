@@ -1,6 +1,6 @@
 /** `picket guest show` and `picket guest edit`: the definition that the cluster has stored for a guest. */
 import type { ControlClient } from '#src/api/client.ts';
-import type { GuestDefinition, GuestEditResult } from '#src/api/types/guest-commands.ts';
+import type { GuestDefinition, GuestEditResult } from '#src/api/types/guest-results.ts';
 import type { StepResult } from '#src/api/types/rolling.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { decodeText } from '#src/base/xml/decode.ts';

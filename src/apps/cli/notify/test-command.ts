@@ -1,6 +1,6 @@
 /** `picket notify test`: has every daemon send a test to the targets, and shows the results. */
 import type { ControlClient } from '#src/api/client.ts';
-import type { NotifyTestResult } from '#src/api/types/notify.ts';
+import type { NotifyTestResult } from '#src/api/types/doctor.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { targetsOf } from '#src/config/alerts.ts';
 import { type Cell, columns } from '#src/views/columns.ts';

@@ -16,8 +16,8 @@ import { socketPath } from '#src/apps/cli/shared/socket-path.ts';
 import { print, printError } from '#src/apps/cli/shared/terminal.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { stamp } from '#src/conditions/times.ts';
+import { versionLine } from '#src/host/version-line.ts';
 import { statusText } from '#src/views/status/text.ts';
-import { versionLine } from '../version.ts';
 import { type ArchiveBuilder, openArchiveBuilder } from './archive.ts';
 import { createReportPorts, type ReportPorts } from './ports.ts';
 

@@ -1,7 +1,7 @@
 /** `picket config apply`: shows what a text would change, asks for confirmation, and applies it. */
 import type { ControlClient } from '#src/api/client.ts';
-import type { ConfigDocument } from '#src/api/types/commands.ts';
-import type { ConfigApplyResult, StepResult } from '#src/api/types/rolling.ts';
+import type { ConfigApplyResult, ConfigDocument } from '#src/api/types/config-results.ts';
+import type { StepResult } from '#src/api/types/rolling.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { listed } from '#src/conditions/format.ts';
 import { createFiles } from '#src/host/files.ts';

@@ -1,8 +1,8 @@
 /** Describes what status would report after a change. */
-import type { ConfigPreview } from '#src/api/types/rolling.ts';
+import type { ConfigPreview } from '#src/api/types/config-results.ts';
 import { oneLine } from '#src/base/safe-text.ts';
-import { readinessSummary } from '#src/conditions/readiness.ts';
 import { findingLines } from '#src/config/reading/report.ts';
+import { readinessSummary } from '#src/views/readiness-text.ts';
 
 export function previewLines({
   hosts = [],

@@ -9,7 +9,7 @@ import { passwordFiles } from '#src/admin/setup/node-fencing.ts';
 import { fetchFiles, type HostFile, placeFiles } from '#src/admin/setup/place-files.ts';
 import { storeDestination } from '#src/admin/setup/ssh-destinations.ts';
 import { type ControlClient, TOO_OLD } from '#src/api/client.ts';
-import type { ConfigApplyResult } from '#src/api/types/rolling.ts';
+import type { ConfigApplyResult } from '#src/api/types/config-results.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { planLines } from '#src/apps/cli/rolling/apply-command.ts';
 import { type Operation, withOperation } from '#src/apps/cli/rolling/operation.ts';

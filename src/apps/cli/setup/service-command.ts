@@ -4,7 +4,7 @@ import { offersOf } from '#src/admin/setup/offers.ts';
 import { type ServiceParts, serviceLines } from '#src/admin/setup/service.ts';
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
-import type { ConfigPreview } from '#src/api/types/rolling.ts';
+import type { ConfigPreview } from '#src/api/types/config-results.ts';
 import { problemsHere } from '#src/apps/cli/config/check-host.ts';
 import { guestAddCommand } from '#src/apps/cli/guest/add.ts';
 import { previewLines } from '#src/apps/cli/rolling/preview-text.ts';

@@ -9,7 +9,7 @@ import { deriveQuorum } from '#src/admin/setup/quorum-settings.ts';
 import { storeDestination } from '#src/admin/setup/ssh-destinations.ts';
 import { FORGET_CLUSTER, keysIn, uninstallWitness } from '#src/admin/setup/witness-host.ts';
 import type { ControlClient } from '#src/api/client.ts';
-import type { ConfigDocument } from '#src/api/types/commands.ts';
+import type { ConfigDocument } from '#src/api/types/config-results.ts';
 import type { StepResult } from '#src/api/types/rolling.ts';
 import {
   type ApplyOptions,

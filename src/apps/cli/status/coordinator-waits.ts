@@ -3,7 +3,8 @@
  * of any other node, so that `picket status` shows the same reasons everywhere.
  */
 import type { ControlClient } from '#src/api/client.ts';
-import type { Explanation, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import type { Explanation } from '#src/api/types/shared-status.ts';
+import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { type Clock, type Millis, waitAtMost } from '#src/base/ports.ts';
 import { condition, hasCode, textFields } from '#src/conditions/catalog.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';

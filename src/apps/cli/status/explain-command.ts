@@ -1,6 +1,6 @@
 /** `picket explain SERVICE`: shows where a service can run and what it is waiting for. */
 import type { ControlClient } from '#src/api/client.ts';
-import type { Explanation } from '#src/api/types/status.ts';
+import type { Explanation } from '#src/api/types/shared-status.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { inState } from '#src/conditions/format.ts';
 import { type Cell, columns, type Palette } from '#src/views/columns.ts';

@@ -2,7 +2,9 @@
  * Selects and performs the next step of `picket config apply`. If startup settings change, the file is first stored on
  * every node and the daemons are restarted one at a time. The last step is an ordinary push.
  */
-import type { ConfigApplyCommand, ConfigApplyResult, StepResult } from '#src/api/types/rolling.ts';
+
+import type { ConfigApplyResult } from '#src/api/types/config-results.ts';
+import type { ConfigApplyCommand, StepResult } from '#src/api/types/rolling.ts';
 import type { WitnessStatus } from '#src/api/types/status.ts';
 import type { ConfigRequest, ConfigState } from '#src/cluster/base/call-schemas.ts';
 import { type Configuration, nameOf } from '#src/cluster/base/configuration.ts';

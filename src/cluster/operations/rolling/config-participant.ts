@@ -1,5 +1,5 @@
 /** A member's part in `picket config apply`: it checks the new file, stores it, and restarts its daemon. */
-import type { RestartResult } from '#src/api/types/commands.ts';
+import type { RestartResult } from '#src/api/types/config-results.ts';
 import type { StepResult } from '#src/api/types/rolling.ts';
 import { HostError } from '#src/base/ports.ts';
 import type { ConfigRequest, ConfigState } from '#src/cluster/base/call-schemas.ts';

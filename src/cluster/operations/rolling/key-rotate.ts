@@ -2,7 +2,9 @@
  * Selects and performs the next step of `picket key rotate`. The new key is random and travels only over the sessions,
  * whose forward secrecy hides it from an eavesdropper who has the old key.
  */
-import type { KeyRotateCommand, KeyRotateResult, StepResult } from '#src/api/types/rolling.ts';
+
+import type { KeyRotateResult } from '#src/api/types/config-results.ts';
+import type { KeyRotateCommand, StepResult } from '#src/api/types/rolling.ts';
 import type { KeyRequest, KeyState } from '#src/cluster/base/call-schemas.ts';
 import { randomKey } from '#src/config/key-file.ts';
 import type { OperationTracker } from '../tracker.ts';

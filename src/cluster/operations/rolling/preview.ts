@@ -1,5 +1,5 @@
 /** Predicts what status would report after a change of cluster.xml. Failed tests of devices never refuse a change. */
-import type { ConfigPreview } from '#src/api/types/rolling.ts';
+import type { ConfigPreview } from '#src/api/types/config-results.ts';
 import { type Millis, NO_LOG, pause, waitAtMost } from '#src/base/ports.ts';
 import { mapTexts } from '#src/base/safe-text.ts';
 import type { MemberPreview, MigrationFault } from '#src/cluster/base/call-schemas.ts';
