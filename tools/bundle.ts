@@ -61,7 +61,10 @@ const { metafile } = await build({
   plugins: [httpOnDemand],
   // Only a checkout compiles the web page at run time.
   external: ['./compile-page.ts'],
-  define: { PICKET_COMMIT: JSON.stringify(await commitOf(ROOT)) },
+  define: {
+    PICKET_COMMIT: JSON.stringify(await commitOf(ROOT)),
+    PICKET_PROTO: JSON.stringify(readFileSync(`${ROOT}/proto/picket.proto`, 'utf8')),
+  },
   banner: { js: REQUIRE },
   // Identifiers are not minified, so that stack traces in bug reports stay readable.
   minifyWhitespace: true,

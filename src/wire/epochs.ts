@@ -1,16 +1,13 @@
 /** Converts incarnations, members, epochs and records between protobuf and the types that membership works with. */
 
-import type { picket } from './messages.js';
+import type * as proto from './message-types.d.ts';
 import type { Epoch, Incarnation, LedgerRecord, Member } from './types.ts';
-
-/** A uint64 as protobufjs returns it: a number, or a Long above 2^53. */
-export type WireNumber = number | { readonly low: number; readonly high: number } | null | undefined;
 
 export class WireError extends Error {
   override readonly name = 'WireError';
 }
 
-export function readNumber(value: WireNumber): number {
+export function readNumber(value: proto.WireNumber | null | undefined): number {
   if (value === null || value === undefined) return 0;
   const number = typeof value === 'number' ? value : (value.low >>> 0) + (value.high >>> 0) * 2 ** 32;
   if (!Number.isSafeInteger(number) || number < 0) throw new WireError('number out of range');
@@ -21,16 +18,16 @@ export function writeIncarnation(incarnation: Incarnation): { boot: Uint8Array; 
   return { boot: bootBytes(incarnation.boot), count: incarnation.count };
 }
 
-export function readIncarnation(wire: picket.Incarnation.$Properties | null | undefined): Incarnation {
+export function readIncarnation(wire: proto.Incarnation | null | undefined): Incarnation {
   if (wire?.boot?.length !== 16) throw new WireError('incarnation without a 16-byte boot ID');
   return { boot: bootText(wire.boot), count: wire.count ?? 0 };
 }
 
-export function writeEpoch(epoch: Epoch): picket.Epoch.$Shape {
+export function writeEpoch(epoch: Epoch): proto.Draft<proto.Epoch> {
   return { number: epoch.number, proposer: epoch.proposer, incarnation: writeIncarnation(epoch.incarnation) };
 }
 
-export function readEpoch(wire: picket.Epoch.$Properties | null | undefined): Epoch {
+export function readEpoch(wire: proto.Epoch | null | undefined): Epoch {
   if (wire === null || wire === undefined) throw new WireError('message without an epoch');
   return {
     number: readNumber(wire.number),
@@ -39,11 +36,11 @@ export function readEpoch(wire: picket.Epoch.$Properties | null | undefined): Ep
   };
 }
 
-export function writeMember(member: Member): picket.Member.$Shape {
+export function writeMember(member: Member): proto.Draft<proto.Member> {
   return { id: member.id, incarnation: writeIncarnation(member.incarnation) };
 }
 
-export function readMember(wire: picket.Member.$Properties): Member {
+export function readMember(wire: proto.Member): Member {
   return { id: wire.id ?? 0, incarnation: readIncarnation(wire.incarnation) };
 }
 
@@ -58,13 +55,13 @@ export function valueText(record: LedgerRecord): string {
   return text;
 }
 
-export function writeRecord(record: LedgerRecord): picket.Record.$Shape {
+export function writeRecord(record: LedgerRecord): proto.Draft<proto.Record> {
   const { key, stamp, value } = record;
   const text = value === null ? '' : valueText(record);
   return { key, epoch: writeEpoch(stamp.epoch), version: stamp.version, value: text };
 }
 
-export function readRecord(wire: picket.Record.$Properties): LedgerRecord {
+export function readRecord(wire: proto.Record): LedgerRecord {
   if (!wire.key) throw new WireError('ledger record without a key');
   const stamp = { epoch: readEpoch(wire.epoch), version: readNumber(wire.version) };
   const text = wire.value ?? '';

@@ -1,6 +1,6 @@
 /** Enumerations in frames, which newer versions may extend. */
 import { WireError } from './epochs.ts';
-import type { picket } from './messages.js';
+import type * as proto from './message-types.d.ts';
 import type { PartReport, ServiceReport } from './types.ts';
 
 /** A value or message from a newer version. Other requests from that node are not affected. */
@@ -13,7 +13,7 @@ export function oneOf<T extends string>(allowed: readonly T[], value: string | n
   return known;
 }
 
-export function readPart({ resource, state, reason }: picket.Part.$Properties): PartReport {
+export function readPart({ resource, state, reason }: proto.Part): PartReport {
   // An unknown state does not prove that the resource has stopped.
   const known = state === 'stopped' || state === 'retried' ? state : 'may-run';
   return { resource: resource ?? '', state: known, why: reason ?? '' };

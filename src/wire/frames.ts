@@ -15,7 +15,8 @@ import {
 } from './epochs.ts';
 import type { Operation } from './frame-types.ts';
 import { oneOf, readOperation, readPart, readState, UnknownValue, writeOperation } from './frame-types.ts';
-import { picket } from './messages.js';
+import type * as proto from './message-types.d.ts';
+import { picket } from './messages.ts';
 import { readFacts, writeReason } from './released-phrases.ts';
 import type {
   Ability,
@@ -193,7 +194,7 @@ export function encodeFrame(frame: Frame): Uint8Array {
     to: frame.to === undefined ? null : writeIncarnation(frame.to),
   };
   // The oneof type of protobufjs cannot be inferred from a computed key.
-  const message = { ...envelope, [frame.body.type]: writeBody(frame.body) } as picket.Frame.$Properties;
+  const message = { ...envelope, [frame.body.type]: writeBody(frame.body) } as proto.Draft<proto.Frame>;
   return picket.Frame.encode(message).finish();
 }
 
@@ -265,7 +266,7 @@ function writeBody(body: Frame['body']): object {
   }
 }
 
-function knownBody(wire: picket.Frame): Frame['body'] {
+function knownBody(wire: proto.Frame): Frame['body'] {
   try {
     return readBody(wire);
   } catch (error) {
@@ -274,7 +275,7 @@ function knownBody(wire: picket.Frame): Frame['body'] {
   }
 }
 
-function readBody(wire: picket.Frame): Frame['body'] {
+function readBody(wire: proto.Frame): Frame['body'] {
   if (wire.hello) {
     const { cluster, version, abilities } = wire.hello;
     return {
@@ -402,7 +403,7 @@ function readBody(wire: picket.Frame): Frame['body'] {
   throw new UnknownValue('frame with an unknown body');
 }
 
-function readFenced(wire: picket.Fenced.$Properties): Extract<Reply, { type: 'fenced' }> {
+function readFenced(wire: proto.Fenced): Extract<Reply, { type: 'fenced' }> {
   return {
     type: 'fenced',
     epoch: readEpoch(wire.epoch),

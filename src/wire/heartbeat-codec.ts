@@ -10,7 +10,8 @@ import {
   writeEpoch,
   writeIncarnation,
 } from './epochs.ts';
-import { picket } from './messages.js';
+import type * as proto from './message-types.d.ts';
+import { picket } from './messages.ts';
 import type { BlockedLink, Carrier, Echo, Heartbeat, HeartbeatState, RaceTerms } from './types.ts';
 
 const STATES: readonly HeartbeatState[] = ['joining', 'member', 'leaving', 'left', 'restarting'];
@@ -73,7 +74,7 @@ export function encodeHeartbeat(heartbeat: Heartbeat): Uint8Array {
   }).finish();
 }
 
-function writeRaceTerms(terms: RaceTerms): picket.RaceTerms.$Properties {
+function writeRaceTerms(terms: RaceTerms): proto.Draft<proto.RaceTerms> {
   const { keepalive, warntime, deadtime, fenceDelay, ...flags } = terms;
   return {
     keepaliveMs: Math.ceil(keepalive),
@@ -89,7 +90,7 @@ export function decodeHeartbeat(bytes: Uint8Array): Heartbeat | undefined {
   return tryDecode(() => read(picket.Heartbeat.decode(bytes)));
 }
 
-function read(wire: picket.Heartbeat): Heartbeat {
+function read(wire: proto.Heartbeat): Heartbeat {
   const state = STATES[wire.state] ?? 'unknown';
   if (wire.sender < 1) throw new WireError('no sender');
   return {
@@ -130,7 +131,7 @@ function read(wire: picket.Heartbeat): Heartbeat {
   };
 }
 
-function readRaceTerms(wire: picket.RaceTerms.$Properties): RaceTerms {
+function readRaceTerms(wire: proto.RaceTerms): RaceTerms {
   return {
     keepalive: wire.keepaliveMs ?? 0,
     warntime: wire.warntimeMs ?? 0,
@@ -142,11 +143,11 @@ function readRaceTerms(wire: picket.RaceTerms.$Properties): RaceTerms {
   };
 }
 
-function readBlocked({ node, link, result, udp }: picket.BlockedLink.$Properties): BlockedLink {
+function readBlocked({ node, link, result, udp }: proto.BlockedLink): BlockedLink {
   return { node: node ?? 0, link: link ?? 0, result: BLOCKED[result ?? 0] ?? 'rejected', udp: udp === true };
 }
 
-function readEcho(wire: picket.Echo.$Properties): Echo {
+function readEcho(wire: proto.Echo): Echo {
   // This avoids copies because every heartbeat contains one echo per peer.
   const echo: { -readonly [Field in keyof Echo]: Echo[Field] } = {
     node: wire.node ?? 0,

@@ -11,7 +11,8 @@ import {
   writeIncarnation,
   writeMember,
 } from './epochs.ts';
-import { picket } from './messages.js';
+import type * as proto from './message-types.d.ts';
+import { picket } from './messages.ts';
 import type { FormerHolder, WitnessAnswer, WitnessRequest } from './witness-types.ts';
 
 const NAME_BYTES = 16;
@@ -113,10 +114,10 @@ export function decodeWitnessAnswer(bytes: Uint8Array): WitnessAnswer | undefine
   });
 }
 
-function readFormerHolder({ node, epoch, boots }: picket.FormerHolder.$Properties): readonly FormerHolder[] {
+function readFormerHolder({ node, epoch, boots }: proto.FormerHolder): readonly FormerHolder[] {
   if (!node || !epoch) return [];
   const granted = (boots ?? []).map(({ boot, view }) => ({
-    boot: readIncarnation({ boot: boot ?? null }).boot,
+    boot: readIncarnation({ boot, count: 0 }).boot,
     view: readNumber(view ?? 0),
   }));
   return [{ node, epoch: readEpoch(epoch), ...(granted.length > 0 && { boots: granted }) }];

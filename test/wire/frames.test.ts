@@ -10,7 +10,7 @@ import {
   type Reply,
   type Request,
 } from '#src/wire/frames.ts';
-import { picket } from '#src/wire/messages.js';
+import { picket } from '#src/wire/messages.ts';
 import { member } from '../membership/support/samples.ts';
 import { epoch, incarnation, ledgerRecord, members, nodeId, shortText } from './support.ts';
 

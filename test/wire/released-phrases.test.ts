@@ -1,7 +1,7 @@
 /** Facts that safety depends on must cross the wire in both directions, whatever the wording and whichever side is a release. */
 import { describe, expect, it } from 'vitest';
 import { decodeFrame, encodeFrame, type Reply } from '#src/wire/frames.ts';
-import { picket } from '#src/wire/messages.js';
+import { picket } from '#src/wire/messages.ts';
 import { member } from '#test/membership/support/samples.ts';
 
 const EPOCH = { number: 3, proposer: 1, incarnation: member(1).incarnation };
@@ -15,7 +15,7 @@ function encode(body: Reply): Uint8Array {
 function withoutFields(bytes: Uint8Array): Uint8Array {
   const frame = picket.Frame.decode(bytes);
   const { epoch, ok, reason, state } = frame.performed ?? {};
-  return picket.Frame.encode({ ...frame, performed: { epoch, ok, reason, state } } as picket.Frame).finish();
+  return picket.Frame.encode({ ...frame, performed: { epoch, ok, reason, state } }).finish();
 }
 
 describe.each([

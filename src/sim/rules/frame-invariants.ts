@@ -6,7 +6,7 @@
 import type { Epoch, Member } from '#src/membership/types.ts';
 import { readEpoch } from '#src/wire/epochs.ts';
 import { decodeFrame, type Frame } from '#src/wire/frames.ts';
-import { picket } from '#src/wire/messages.js';
+import { picket } from '#src/wire/messages.ts';
 import { LEDGER } from '../daemon-run.ts';
 import type { SimHost } from '../host.ts';
 import { readLedgerHead } from '../ledger-file.ts';
