@@ -352,6 +352,8 @@ export interface ConfigProblem {
   readonly message: string;
   /** The allowed values, or what to do. */
   readonly hint: string | undefined;
+  /** For an XML syntax error: the masked line, and a line with a caret. */
+  readonly excerpt?: readonly string[];
   /** Set for a structural error, which the schema also detects. */
   readonly structural?: true;
   /** Set by every host check. Absent in problems reported by older versions of Picket. */

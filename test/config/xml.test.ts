@@ -1,5 +1,6 @@
-/** The XML reader finds every mistake with its position, and withstands hostile files. */
+/** The XML reader reports the first syntax error with its position, and withstands hostile files. */
 import fc from 'fast-check';
+import { SaxesParser } from 'saxes';
 import { describe, expect, it } from 'vitest';
 import { formatProblems } from '#src/config/reading/report.ts';
 import { parseXml } from '#src/config/xml/parse.ts';
@@ -50,34 +51,59 @@ describe('a file in a legacy encoding', () => {
 describe('malformed XML', () => {
   const cases: readonly { title: string; text: string; lines: readonly string[] }[] = [
     {
-      title: 'two wrong end tags are two errors',
-      text: '<a>\n<b></bb>\n<c><d></c>\n</a>',
+      title: 'only the first of two wrong end tags',
+      text: '<a>\n  <b></bb>\n<c><d></c>\n</a>',
       lines: [
-        'f:2:4: error: </bb> does not match <b> on line 2 (write </b>)',
-        'f:3:4: error: <d> is not closed before </c> on line 3 (write <d .../>, or add </d> after its content)',
+        'f:2:10: error: XML syntax error: unexpected close tag (<b> on line 2 is not closed)',
+        '  | <b></bb>',
+        '  |        ^',
       ],
     },
     {
-      title: 'a file cut off between elements',
+      title: 'a file that is cut off',
       text: '<a>\n<b>\n',
-      lines: ['f:3:1: error: the file ends inside <b>, which starts on line 2 (expected </b></a>)'],
+      lines: ['f:2:3: error: XML syntax error: unclosed tag: b', '  | <b>', '  |   ^'],
     },
     {
-      title: 'a file cut off inside a tag',
-      text: '<a>\n<b x="1',
+      title: 'a value without quotes',
+      text: '<a>\r\n\t<b name="web" p="secret" x=1 y="2"/></a>',
       lines: [
-        'f:2:6: error: the value of x has no closing quote (add " at its end, and check whether the file is truncated)',
+        'f:2:29: error: XML syntax error: unquoted attribute value',
+        '  | <b name="web" p="***" x=* ...',
+        '  |                         ^',
       ],
     },
     {
-      title: 'no quotes, no value, a value twice, a bare &',
-      text: '<a x=1 y>\n<b z="1" z="2"/><c w="AT&T; "/></a>',
+      title: 'a bare &, but not in a comment',
+      text: '<a><!-- & -->\n<b p="AT&T"/>\n</a>',
       lines: [
-        'f:1:6: error: the value of x must be in quotes (write name="value")',
-        'f:1:8: error: an attribute of <a> has no value (write it as name="value"; check for a missing or extra quote before this point)',
-        'f:2:10: error: <b>: duplicate attribute "z" (keep one of them)',
-        'f:2:25: error: unescaped & in the value of w (write &amp; for a literal &; XML supports only &amp; &lt; &gt; &quot; &apos; and &#number;)',
+        'f:2:9: error: XML syntax error: undefined entity (write &amp; for a literal &)',
+        '  | <b p="***& ...',
+        '  |          ^',
       ],
+    },
+    {
+      title: 'a curly quote',
+      text: '<a p=“x”/>',
+      lines: [
+        'f:1:6: error: XML syntax error: unquoted attribute value (this is a curly quote (U+201C))',
+        '  | <a p=* ...',
+        '  |      ^',
+      ],
+    },
+    {
+      title: 'a value that spans lines',
+      text: '<a p="x\ny=z" q/>',
+      lines: [
+        'f:2:7: error: XML syntax error: disallowed character in attribute name',
+        '  | ***" ***/ ...',
+        '  |         ^',
+      ],
+    },
+    {
+      title: 'text after the root',
+      text: '<a/>\nx\n',
+      lines: ['f:2:1: error: XML syntax error: text data outside of root node', '  | *', '  | ^'],
     },
     { title: 'an empty file', text: ' \n', lines: ['f:1:1: error: the file is empty'] },
     {
@@ -95,23 +121,15 @@ describe('malformed XML', () => {
     expect(messagesFor(text)).toEqual(lines);
     expect(load(text).config).toBeUndefined();
   });
-
-  it('is still checked for content if the elements can be distinguished', () => {
-    const lines = formatProblems(
-      load(SAMPLE.replace('votes="1">', 'votes=1>').replace('"relocate"', '"move"')).problems,
-    );
-    expect(lines.some((line) => line.includes('must be in quotes'))).toBe(true);
-    expect(lines.some((line) => line.includes('recovery must be'))).toBe(true);
-  });
 });
 
 describe('a hostile file', () => {
   it('expands no entities of its own and fetches nothing', () => {
     const text = '<!DOCTYPE a [<!ENTITY e SYSTEM "file:///etc/passwd">]>\n<a x="&e;"/>';
     expect(messagesFor(text)).toContainEqual(
-      expect.stringContaining('f:2:7: error: unescaped & in the value'),
+      expect.stringContaining('f:2:7: error: XML syntax error: undefined entity'),
     );
-    expect(parseXml(text, 'f').root?.attributes.get('x')?.value).toBe('&e;');
+    expect(parseXml(text, 'f').root).toBeUndefined();
   });
 
   it('is refused when it is too large or too deep, with one message', () => {
@@ -163,4 +181,78 @@ it('any mutated file is rejected exactly when an error is reported at a position
     }),
     { numRuns: 300 },
   );
+});
+
+it('non-ASCII spaces around elements are treated as whitespace', () => {
+  const { root, problems } = parseXml('\u00A0<a>\u00A0\n\u200B<b/>\u2003</a>\u00A0\n', 'f');
+  expect(problems).toEqual([]);
+  expect(root?.children.map(({ name }) => name)).toEqual(['b']);
+});
+
+it('a mistake is reported exactly when the parser rejects the file', () => {
+  const parts = [
+    '<',
+    '>',
+    '"',
+    "'",
+    '/',
+    '&',
+    '=',
+    ' ',
+    '-',
+    '!',
+    '?',
+    '<!--',
+    '-->',
+    ']]>',
+    '</',
+    '/>',
+    '\n',
+    ';',
+    'x',
+    '\u201C',
+  ];
+  const edit = fc.tuple(fc.nat(SAMPLE.length), fc.nat(2), fc.constantFrom(...parts));
+  fc.assert(
+    fc.property(fc.array(edit, { minLength: 1, maxLength: 3 }), (edits) => {
+      let text = SAMPLE;
+      for (const [at, length, part] of edits) text = text.slice(0, at) + part + text.slice(at + length);
+      let refused = false;
+      const parser = new SaxesParser();
+      parser.on('error', () => (refused = true));
+      parser.write(text).close();
+      expect(parseXml(text, 'f').problems.some(({ severity }) => severity === 'error')).toBe(refused);
+    }),
+    { numRuns: 500 },
+  );
+});
+
+it('a value is never shown, regardless of what is missing around it', () => {
+  const element = '<b login="admin" passwd="hunter2&hunter2" lanplus="1"/>';
+  for (let at = 0; at < element.length; at += 1)
+    for (const part of ['', '"', "'", '<', '>', '/', '=', ' ', ',', '\u201C']) {
+      const text = `<a>${element.slice(0, at)}${part}${element.slice(part === '' ? at + 1 : at)}<c d="e"/></a>`;
+      expect(JSON.stringify(parseXml(text, 'f').problems), text).not.toContain('unter');
+    }
+});
+
+it.each<readonly [value: string, expected: string | undefined]>([
+  [
+    'pier1\u200B',
+    'f:2:12: warning: <b>: the value of p contains a zero-width space (U+200B) (if it was pasted by mistake, replace it with a plain space, or remove it)',
+  ],
+  [
+    'a \u2013o x',
+    'f:2:9: warning: <b>: the value of p contains a long dash (U+2013) (if it was pasted by mistake, replace it with -)',
+  ],
+  [
+    'a \u201Cb\u201D',
+    'f:2:9: warning: <b>: the value of p contains a curly quote (U+201C) (if it was pasted by mistake, replace it with ")',
+  ],
+  ['&#160;', undefined],
+  ['B\u00FCro `date`', undefined],
+])('a character that was pasted into a value gets a warning: %j', (value, expected) => {
+  const { problems } = parseXml(`<a>\n<b p="${value}"/></a>`, 'f');
+  expect(formatProblems(problems)).toEqual(expected === undefined ? [] : [expected]);
+  expect(parseXml(`<a passwd="${value}"/>`, 'f').problems).toEqual([]);
 });

@@ -23,7 +23,9 @@ const SPOILED: readonly (readonly [what: string, settings: Settings, lines: read
     'malformed XML',
     { spoil: [['</clusternodes>', '</clusternode>']] },
     [
-      '/cluster.xml:7:3: error: </clusternode> does not match <clusternodes> on line 4 (write </clusternodes>)',
+      '/cluster.xml:7:16: error: XML syntax error: unexpected close tag (<clusternodes> on line 4 is not closed)',
+      '  | </clusternode>',
+      '  |              ^',
     ],
   ],
   [

@@ -176,6 +176,7 @@ export const configProblem = schemaOf<ConfigProblem>()(
     path: text('Path of the XML element'),
     message: text(),
     hint: optional(text('The allowed values, or the remedy')),
+    excerpt: optional(list(text(), 'For an XML syntax error: the masked line, and a line with a caret')),
     structural: optional(onlyTrue('The XML schema also detects this error')),
     area: optional(oneOf(AREAS, 'Set by host checks')),
     code: optional(oneOf(['unit-enabled', 'libvirt-guests-enabled'])),

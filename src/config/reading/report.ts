@@ -3,12 +3,15 @@ import type { ConfigProblem } from '../model.ts';
 
 /**
  * Returns one line per problem, errors first and otherwise in input order. For example: `cluster.xml:4:24: error:
- * service "web": unknown attribute "recovry" (did you mean "recovery"?)`.
+ * service "web": unknown attribute "recovry" (did you mean "recovery"?)`. A syntax error is followed by its excerpt.
  */
 export function formatProblems(problems: readonly ConfigProblem[]): readonly string[] {
   const errors = problems.filter((problem) => problem.severity === 'error');
   const warnings = problems.filter((problem) => problem.severity === 'warning');
-  return [...errors, ...warnings].map(formatProblem);
+  return [...errors, ...warnings].flatMap((problem) => [
+    formatProblem(problem),
+    ...(problem.excerpt ?? []).map((line) => `  | ${line}`),
+  ]);
 }
 
 export function formatProblem(problem: ConfigProblem): string {

@@ -3,7 +3,7 @@ import type { GivenAddress } from '#src/admin/import/addresses.ts';
 import type { SourceText } from '#src/admin/import/ha-cf-lines.ts';
 import type { Files } from '#src/base/ports.ts';
 import { decodeText } from '#src/base/xml/decode.ts';
-import { ODD_BLANKS } from '#src/config/xml/syntax-errors/odd-characters.ts';
+import { ODD_BLANKS } from '#src/config/xml/odd-characters.ts';
 import { CliError } from '../shared/run.ts';
 
 export const CONFIG_DIRECTORY = '/etc/picket';

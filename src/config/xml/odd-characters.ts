@@ -26,14 +26,10 @@ function each(characters: string, odd: Odd): readonly (readonly [string, Odd])[]
   return [...characters].map((character) => [character, odd]);
 }
 
-function classOf(wanted: string): string {
-  return [...ODD].flatMap(([character, { plain }]) => (plain === wanted ? character : '')).join('');
-}
-
-/** The characters for use in character classes of regular expressions. */
-export const ODD_BLANKS = classOf(' ');
-export const ODD_QUOTES = classOf('"');
-export const ODD_DASHES = classOf('-');
+/** For use in a character class of a regular expression. */
+export const ODD_BLANKS = [...ODD]
+  .flatMap(([character, { plain }]) => (plain === ' ' ? character : []))
+  .join('');
 
 export interface NamedOdd extends Odd {
   /** `a non-breaking space (U+00A0)` */
