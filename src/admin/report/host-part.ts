@@ -56,26 +56,24 @@ export function eventsOf(part: HostPart): readonly ClusterEvent[] {
     .filter((event): event is ClusterEvent => v.is(ClusterEvent, event));
 }
 
+/** A list without its invalid items. */
+const validItems = <T>(item: v.GenericSchema<T>) =>
+  v.pipe(
+    v.array(v.unknown()),
+    v.transform((items) => items.filter((one) => v.is(item, one))),
+  );
+
+const Part = v.object({
+  node: v.string(),
+  version: v.string(),
+  at: v.number(),
+  files: validItems(
+    v.object({ name: v.pipe(v.string(), v.regex(SAFE_NAME)), what: v.string(), text: v.string() }),
+  ),
+  gaps: validItems(v.object({ what: v.string(), why: v.string() })),
+});
+
 /** Parses a part from another node; undefined if it is malformed. Files with unsafe names are dropped. */
 export function readPart(text: string): HostPart | undefined {
-  const value = parseJson(text);
-  if (typeof value !== 'object' || value === null) return undefined;
-  const { node, version, at, files, gaps } = value as Readonly<Record<string, unknown>>;
-  if (typeof node !== 'string' || typeof version !== 'string' || typeof at !== 'number') return undefined;
-  if (!Array.isArray(files) || !Array.isArray(gaps)) return undefined;
-  return { node, version, at, files: files.filter(isFile), gaps: gaps.filter(isGap) };
-}
-
-function isFile(value: unknown): value is ReportFile {
-  if (typeof value !== 'object' || value === null) return false;
-  const { name, what, text } = value as Partial<ReportFile>;
-  return (
-    typeof name === 'string' && SAFE_NAME.test(name) && typeof what === 'string' && typeof text === 'string'
-  );
-}
-
-function isGap(value: unknown): value is Gap {
-  if (typeof value !== 'object' || value === null) return false;
-  const { what, why } = value as Partial<Gap>;
-  return typeof what === 'string' && typeof why === 'string';
+  return parseJson(text, (value) => v.parse(Part, value));
 }

@@ -2,6 +2,7 @@
  * config/history.json records who applied each cluster.xml version. The first release expects the file to be an array,
  * so the format version is stored in the first entry.
  */
+import * as v from 'valibot';
 import { parseJson } from '#src/base/json.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { Later } from '#src/wire/stored.ts';
@@ -27,6 +28,15 @@ export interface ReadHistory {
 
 export const HISTORY_FORMAT = 1;
 
+const Entry = v.object({
+  version: v.number(),
+  digest: v.string(),
+  at: v.number(),
+  by: v.string(),
+  why: v.string(),
+});
+const Header = v.looseObject({ picket: v.fallback(v.optional(v.string()), undefined) });
+
 export function historyText([newest, ...older]: readonly HistoryEntry[]): string {
   return `${JSON.stringify([{ ...newest, format: HISTORY_FORMAT, picket: VERSION }, ...older])}\n`;
 }
@@ -39,25 +49,16 @@ export function asHistory(text: string | undefined): ReadHistory {
   if (later !== undefined)
     return { entries: [], later, problem: `in format ${later.format}, which requires a newer release` };
   const list: readonly unknown[] = Array.isArray(value) ? value : [];
-  const entries = list.filter(isEntry).map(({ version, digest, at, by, why }) => {
-    return { version, digest, at, by, why };
-  });
+  const entries = list.filter((one) => v.is(Entry, one)).map((one) => v.parse(Entry, one));
   const isWhole = Array.isArray(value) && entries.length === list.length;
   return isWhole ? { entries } : { entries, problem: 'damaged; using the readable entries' };
 }
 
 function laterFormat(value: unknown): Later | undefined {
-  if (typeof value !== 'object' || value === null) return undefined;
-  const { format, picket, digest, version } = value as Readonly<Record<string, unknown>>;
+  if (!v.is(Header, value)) return undefined;
+  const { format, picket, digest, version } = v.parse(Header, value);
   // In an entry, `version` is the configuration version. Elsewhere it is the file format.
   const fileFormat = format ?? (digest === undefined ? version : undefined);
   if (typeof fileFormat !== 'number' || fileFormat <= HISTORY_FORMAT) return undefined;
-  return { format: fileFormat, writer: typeof picket === 'string' ? picket : undefined };
-}
-
-function isEntry(value: unknown): value is HistoryEntry {
-  if (typeof value !== 'object' || value === null) return false;
-  const { version, digest, at, by, why } = value as Partial<HistoryEntry>;
-  const hasOrigin = typeof by === 'string' && typeof why === 'string' && typeof at === 'number';
-  return typeof version === 'number' && typeof digest === 'string' && hasOrigin;
+  return { format: fileFormat, writer: picket };
 }
