@@ -48,9 +48,8 @@ export interface RemoteReply {
   readonly progress?: string;
 }
 
-export const KEEPALIVE_MS: Millis = 10_000;
 /**
  * The helper exits after this time without a keepalive. sshd takes hours to detect that the client's host has crashed, and
  * the helper would hold the lock until then. A paused terminal also stops the keepalives, so the time is generous.
  */
-export const SILENCE_MS: Millis = 9 * KEEPALIVE_MS;
+export const SILENCE_MS: Millis = 90_000;

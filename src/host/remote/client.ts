@@ -1,17 +1,7 @@
 /** The real RemoteHost: `picket storage-helper`, started locally or through ssh. */
-import { spawn } from 'node:child_process';
-import { createInterface } from 'node:readline';
-import { parseJson } from '#src/base/json.ts';
 import { HostError, type Millis, type Program } from '#src/base/ports.ts';
-import {
-  type Exit,
-  KEEPALIVE_MS,
-  type RemoteHost,
-  type RemoteReply,
-  type RemoteRequest,
-  type RunOptions,
-} from '#src/base/remote-port.ts';
-import { whenEnded } from '../shell.ts';
+import type { Exit, RemoteHost, RemoteReply, RemoteRequest, RunOptions } from '#src/base/remote-port.ts';
+import { startHelper } from './json-lines.ts';
 
 /** This includes the time for the operator to enter a password. */
 const REPLY_MS: Millis = 180_000;
@@ -21,23 +11,30 @@ export interface RemoteConnection extends RemoteHost {
 }
 
 /** Resolves when the helper is ready. If the program exits, the code of the HostError is its exit code. */
-export async function openRemoteHost({ file, args, env }: Program): Promise<RemoteConnection> {
-  const child = spawn(file, [...args], { env: { ...env }, stdio: 'pipe' });
+export async function openRemoteHost(program: Program): Promise<RemoteConnection> {
+  const helper = startHelper<RemoteRequest & { readonly id: number }, RemoteReply>(
+    program,
+    receive,
+    (code, message) => end(new HostError(code, message)),
+  );
   const pending = new Map<
     number,
     PromiseWithResolvers<unknown> & { readonly onProgress: RunOptions['onProgress'] }
   >();
-  const keepalive = setInterval(() => child.stdin.write('\n'), KEEPALIVE_MS);
   let gone: HostError | undefined;
   let lastId = 0;
 
   function end(error: HostError): void {
     gone ??= error;
-    clearInterval(keepalive);
     for (const { reject } of pending.values()) reject(gone);
-    // A program that hangs on the node must not keep this process alive.
-    for (const stream of child.stdio) stream?.destroy();
-    child.unref();
+    helper.release();
+  }
+
+  function receive({ id, progress, error, value }: RemoteReply): void {
+    const result = pending.get(id);
+    if (progress !== undefined) result?.onProgress?.(progress);
+    else if (error === undefined) result?.resolve(value);
+    else result?.reject(new HostError('EIO', error));
   }
 
   async function response(
@@ -59,19 +56,10 @@ export async function openRemoteHost({ file, args, env }: Program): Promise<Remo
 
   function send(request: RemoteRequest, onProgress?: RunOptions['onProgress']): Promise<unknown> {
     const id = ++lastId;
-    child.stdin.write(`${JSON.stringify({ id, ...request })}\n`);
+    helper.send({ id, ...request });
     return response(id, request.action === 'run' ? request.timeout : REPLY_MS, onProgress);
   }
 
-  whenEnded(child, ({ code, message }) => end(new HostError(String(child.exitCode ?? code), message)));
-  createInterface({ input: child.stdout }).on('line', (line) => {
-    // Other lines come from a login script.
-    const reply = parseJson<RemoteReply | null>(line);
-    const result = reply && pending.get(reply.id);
-    if (reply?.progress !== undefined) result?.onProgress?.(reply.progress);
-    else if (reply?.error === undefined) result?.resolve(reply?.value);
-    else result?.reject(new HostError('EIO', reply.error));
-  });
   await response(0, REPLY_MS);
   const base64 = (data: Uint8Array): string => Buffer.from(data).toString('base64');
   return {

@@ -1,10 +1,10 @@
 /** `picket storage-helper`: executes the requests of client.ts from standard input. */
+import { once } from 'node:events';
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import { execa } from 'execa';
-import { parseJson } from '#src/base/json.ts';
 import { errorMessage } from '#src/base/ports.ts';
 import {
   CHUNK_BYTES,
@@ -18,16 +18,18 @@ import {
 import { USUAL_PATH } from '#src/base/usual-path.ts';
 import { createFiles } from '../files.ts';
 import { errorCode } from '../host-error.ts';
+import { sendReply, serveRequests } from './json-lines.ts';
 
 /** Resolves when the client is gone. The process exits, and releases its lock, only when its last program has exited. */
 export async function serveRemoteHost(): Promise<void> {
   const files = createFiles();
-  const gone = new AbortController();
-  const lines = createInterface({ input: process.stdin });
-  const silence = setTimeout(() => lines.close(), SILENCE_MS);
-  const reply = (message: RemoteReply): void => void process.stdout.write(`\n${JSON.stringify(message)}\n`);
-  process.stdout.removeAllListeners('error').on('error', () => lines.close());
-  for (const signal of ['SIGINT', 'SIGHUP', 'SIGTERM']) process.on(signal, () => lines.close());
+  const reply = sendReply<RemoteReply>;
+  const gone = serveRequests<RemoteRequest & { readonly id: number }>(SILENCE_MS, (request) => {
+    execute(request).then(
+      (value) => reply({ id: request.id, value }),
+      (error: unknown) => reply({ id: request.id, error: errorMessage(error) }),
+    );
+  });
 
   async function execute(request: RemoteRequest & { readonly id: number }): Promise<unknown> {
     if (request.action === 'run') {
@@ -44,18 +46,7 @@ export async function serveRemoteHost(): Promise<void> {
   // QEMU must be able to enter the directories that are created here.
   process.umask(0o022);
   reply({ id: 0 });
-  for await (const line of lines) {
-    silence.refresh();
-    const request = parseJson<(RemoteRequest & { readonly id: number }) | null>(line);
-    if (!request) continue;
-    execute(request).then(
-      (value) => reply({ id: request.id, value }),
-      (error: unknown) => reply({ id: request.id, error: errorMessage(error) }),
-    );
-  }
-  clearTimeout(silence);
-  process.stdin.destroy();
-  gone.abort();
+  await once(gone.signal, 'abort');
 }
 
 async function run(

@@ -1,20 +1,9 @@
 /** The command's connection to `picket backup-helper`, which runs locally or through ssh. */
-import { spawn } from 'node:child_process';
 import { mkdir, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { createInterface } from 'node:readline';
-import { parseJson } from '#src/base/json.ts';
-import { HostError, type Program, pause } from '#src/base/ports.ts';
-import { createClock } from '#src/host/clock.ts';
-import { whenEnded } from '#src/host/shell.ts';
-import {
-  type Export,
-  type ExportRequest,
-  KEEPALIVE_MS,
-  type Reply,
-  type Request,
-  runFile,
-} from '../source/protocol.ts';
+import { HostError, type Program } from '#src/base/ports.ts';
+import { startHelper } from '#src/host/remote/json-lines.ts';
+import { type Export, type ExportRequest, type Reply, type Request, runFile } from '../source/protocol.ts';
 
 export interface Connection {
   /** The local socket of the NBD exports. */
@@ -40,7 +29,20 @@ export async function connectHelper(
   const tunnel = [...options.flatMap((option) => ['-o', option]), '-L', `${socket}:${runFile(guest, 'nbd')}`];
   await mkdir(dirname(socket), { recursive: true, mode: 0o700 });
   // Ctrl-Z must not stop the helper, which may have frozen the guest.
-  const child = spawn(file, [...(isRemote ? tunnel : []), ...args], { env: { ...env }, detached: true });
+  const helper = startHelper<Request, Reply>(
+    { file, args: [...(isRemote ? tunnel : []), ...args], env, detached: true },
+    (reply) => {
+      if (reply.type === 'failed') end(new HostError('EIO', `on ${node}, ${reply.message}`));
+      else if (reply.type !== undefined) waiting.resolve(reply);
+    },
+    (code, message) =>
+      end(
+        new HostError(
+          code,
+          isReady ? `the connection to the backup helper on ${node} was lost: ${message}` : message,
+        ),
+      ),
+  );
   const failure = new AbortController();
   let waiting = Promise.withResolvers<Reply>();
   let isReady = false;
@@ -50,51 +52,26 @@ export async function connectHelper(
     waiting.reject(failure.signal.reason);
   }
 
-  async function keepAlive(): Promise<void> {
-    for (
-      const clock = createClock();
-      !failure.signal.aborted;
-      await pause(clock, KEEPALIVE_MS, failure.signal)
-    )
-      child.stdin.write('\n');
-  }
-
   async function send(request: Request): Promise<Reply> {
     failure.signal.throwIfAborted();
     waiting = Promise.withResolvers();
-    child.stdin.write(`${JSON.stringify(request)}\n`);
+    helper.send(request);
     return waiting.promise;
   }
 
   async function close(): Promise<void> {
     end(new HostError('EPIPE', 'the backup was interrupted'));
-    for (const stream of child.stdio) stream?.destroy();
-    child.unref();
+    helper.release();
     if (!isRemote) return;
-    child.kill();
+    helper.child.kill();
     await rm(socket, { force: true });
   }
 
-  whenEnded(child, ({ code, message }) =>
-    end(
-      new HostError(
-        String(child.exitCode ?? code),
-        isReady ? `the connection to the backup helper on ${node} was lost: ${message}` : message,
-      ),
-    ),
-  );
-  createInterface({ input: child.stdout }).on('line', (line) => {
-    // Other lines come from a login script.
-    const reply = parseJson<Reply | null>(line);
-    if (reply?.type === 'failed') end(new HostError('EIO', `on ${node}, ${reply.message}`));
-    else if (reply?.type !== undefined) waiting.resolve(reply);
-  });
   await waiting.promise.catch(async (error: unknown) => {
     await close();
     throw error;
   });
   isReady = true;
-  void keepAlive();
   return {
     socket,
     failed: failure.signal,

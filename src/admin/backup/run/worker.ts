@@ -1,10 +1,7 @@
 /** The command's connection to a worker, which runs locally or through ssh. A worker that makes no progress is abandoned. */
-import { spawn } from 'node:child_process';
-import { createInterface } from 'node:readline';
 import { duration } from '#src/base/elapsed-time.ts';
-import { parseJson } from '#src/base/json.ts';
 import { type Clock, HostError, type Millis, type Program, pause } from '#src/base/ports.ts';
-import { whenEnded } from '#src/host/shell.ts';
+import { startHelper } from '#src/host/remote/json-lines.ts';
 import { TICK_MS, type WorkerCalls, type WorkerMessage, type WorkerRequest } from './protocol.ts';
 
 export interface Listener {
@@ -39,14 +36,17 @@ const STALL_MS: Readonly<Record<keyof WorkerCalls, Millis>> = {
 /** Shorter than the stop timeout of picket-backup.service. */
 export const CLOSE_MS: Millis = 20_000;
 
-export function startWorker(
-  { file, args, env }: Program,
-  node: string,
-  location: string,
-  clock: Clock,
-): Worker {
+export function startWorker(program: Program, node: string, location: string, clock: Clock): Worker {
   // Ctrl-C must not end the connection before the worker has cleaned up. A local restic may need the terminal.
-  const child = spawn(file, args, { env: { ...env }, detached: file === 'ssh' });
+  const { child, send, release } = startHelper<WorkerRequest, WorkerMessage>(
+    { ...program, detached: program.file === 'ssh' },
+    receive,
+    (code, message) =>
+      end(
+        code,
+        hasReplied ? `the backup process on ${node} was lost: ${child.signalCode ?? message}` : message,
+      ),
+  );
   const ended = new AbortController();
   let pending: (Listener & PromiseWithResolvers<unknown> & { readonly limit: Millis }) | undefined;
   let hasReplied = false;
@@ -57,13 +57,11 @@ export function startWorker(
     ended.abort(new HostError(code, message));
     pending?.reject(ended.signal.reason);
     child.kill('SIGKILL');
-    for (const stream of child.stdio) stream?.destroy();
-    child.unref();
+    release();
   }
 
   async function watch(): Promise<void> {
     for (; !ended.signal.aborted; await pause(clock, TICK_MS, ended.signal), idle += TICK_MS) {
-      if (child.stdin.writable) child.stdin.write('\n');
       if (pending !== undefined && idle >= pending.limit)
         end(
           STALLED,
@@ -72,16 +70,8 @@ export function startWorker(
     }
   }
 
-  whenEnded(child, ({ code, message }) =>
-    end(
-      String(child.exitCode ?? code),
-      hasReplied ? `the backup process on ${node} was lost: ${child.signalCode ?? message}` : message,
-    ),
-  );
-  createInterface({ input: child.stdout }).on('line', (line) => {
-    // Other lines come from a login script.
-    const message = parseJson<WorkerMessage | null>(line);
-    if (message?.type === undefined) return;
+  function receive(message: WorkerMessage): void {
+    if (message.type === undefined) return;
     [idle, hasReplied] = [0, true];
     if (message.type === 'line') pending?.line?.(message.text);
     if (message.type === 'verification')
@@ -89,14 +79,15 @@ export function startWorker(
     if (message.type === 'progress') pending?.progress?.(message.fraction);
     if (message.type === 'result') pending?.resolve(message.value);
     if (message.type === 'failed') pending?.reject(new HostError(message.code, message.text));
-  });
+  }
+
   void watch();
 
   async function call(name: keyof WorkerCalls, argument: unknown, listener: Listener = {}): Promise<unknown> {
     ended.signal.throwIfAborted();
     idle = 0;
     pending = { ...listener, ...Promise.withResolvers(), limit: STALL_MS[name] };
-    child.stdin.write(`${JSON.stringify({ call: name, argument } satisfies WorkerRequest)}\n`);
+    send({ call: name, argument });
     return pending.promise.finally(() => {
       pending = undefined;
     });

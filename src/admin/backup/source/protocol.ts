@@ -3,13 +3,11 @@
  * its disks. Each message is a line of JSON, and an empty line is a keepalive. The nodes may run different releases.
  */
 import type { StoredState } from '#src/api/types/guest-results.ts';
-import type { Millis } from '#src/base/ports.ts';
 import { backupPaths } from '#src/libvirt/backup-record.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import type { Consistency, FileRole } from '../manifest.ts';
 
 export const RUN_DIRECTORY = '/run/picket';
-export const KEEPALIVE_MS: Millis = 5_000;
 
 export interface ExportRequest {
   readonly guest: string;

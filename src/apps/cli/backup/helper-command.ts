@@ -1,51 +1,25 @@
 /** `picket backup-helper`: exchanges messages with `picket guest backup` on standard input and output. */
-import { createInterface } from 'node:readline';
 import { exportGuest } from '#src/admin/backup/source/helper.ts';
-import {
-  type ExportRequest,
-  KEEPALIVE_MS,
-  type Reply,
-  type Request,
-} from '#src/admin/backup/source/protocol.ts';
+import type { ExportRequest, Reply, Request } from '#src/admin/backup/source/protocol.ts';
 import { createControlClient } from '#src/api/client.ts';
-import { parseJson } from '#src/base/json.ts';
 import { errorMessage, type Millis } from '#src/base/ports.ts';
-import { createClock } from '#src/host/clock.ts';
+import { sendReply, serveRequests } from '#src/host/remote/json-lines.ts';
 import { socketPath } from '../shared/socket-path.ts';
 
-/** sshd takes hours to detect that the client's host has crashed. */
-const SILENCE_MS: Millis = 6 * KEEPALIVE_MS;
+const SILENCE_MS: Millis = 30_000;
 const STATUS_MS: Millis = 3_000;
 
-function reply(message: Reply): void {
-  process.stdout.write(`\n${JSON.stringify(message)}\n`);
-}
+const reply = sendReply<Reply>;
 
 export async function serveBackup(): Promise<void> {
-  const clock = createClock();
-  const lines = createInterface({ input: process.stdin });
-  const close = (): void => lines.close();
   const requested = Promise.withResolvers<ExportRequest | undefined>();
-  const ended = new AbortController();
-  let cancelTimer = clock.after(SILENCE_MS, close);
   let hasFinished = false;
-  lines.on('line', (line) => {
-    if (ended.signal.aborted) return;
-    cancelTimer();
-    cancelTimer = clock.after(SILENCE_MS, close);
-    const message = parseJson<Request | null>(line);
-    if (message?.type === 'export') requested.resolve(message.request);
-    hasFinished = message?.type === 'finish';
-    if (hasFinished) close();
+  const ended = serveRequests<Request>(SILENCE_MS, (message) => {
+    if (message.type === 'export') requested.resolve(message.request);
+    hasFinished = message.type === 'finish';
+    if (hasFinished) ended.abort();
   });
-  lines.on('close', () => {
-    cancelTimer();
-    process.stdin.destroy();
-    requested.resolve(undefined);
-    ended.abort();
-  });
-  process.stdout.removeAllListeners('error').on('error', close);
-  for (const signal of ['SIGINT', 'SIGHUP', 'SIGTERM']) process.on(signal, close);
+  ended.signal.addEventListener('abort', () => requested.resolve(undefined));
   reply({ type: 'ready' });
   const request = await requested.promise;
   if (request === undefined) return;
@@ -61,5 +35,5 @@ export async function serveBackup(): Promise<void> {
     () => reply({ type: 'finished' }),
     (error: unknown) => reply({ type: 'failed', message: errorMessage(error) }),
   );
-  close();
+  ended.abort();
 }

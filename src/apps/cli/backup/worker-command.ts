@@ -1,5 +1,4 @@
 /** `picket backup-helper --worker`: saves guests, and verifies and removes old backups for `picket guest backup`, on standard input and output. */
-import { createInterface } from 'node:readline';
 import { type CaptureDeps, captureGuest, previewBackup } from '#src/admin/backup/capture/capture.ts';
 import { refuseSystemDisk } from '#src/admin/backup/directory/target.ts';
 import { openStore } from '#src/admin/backup/open.ts';
@@ -24,21 +23,17 @@ import { verifyInTurn } from '#src/admin/backup/verification/rotation.ts';
 import { createVerifier, type Verifier } from '#src/admin/backup/verification/verifier.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { retryTemporary } from '#src/api/client-error.ts';
-import { parseJson } from '#src/base/json.ts';
 import { errorMessage, type Millis, pause } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorCode } from '#src/host/host-error.ts';
+import { sendReply, serveRequests } from '#src/host/remote/json-lines.ts';
 import { good } from '../setup/change.ts';
 import { CliError } from '../shared/run.ts';
 import { connectTo } from './helper-login.ts';
 
-/** sshd takes hours to detect that the client's host has crashed. */
 const SILENCE_MS: Millis = 60_000;
 
-function send(message: WorkerMessage): void {
-  process.stdout.write(`\n${JSON.stringify(message)}\n`);
-}
-
+const send = sendReply<WorkerMessage>;
 const showActivity = (): void => send({ type: 'active' });
 const report = (text: string): void => send({ type: 'line', text });
 
@@ -48,26 +43,14 @@ export async function serveWorker(client: ControlClient): Promise<number> {
   const end = (): void => ended.abort(new CliError('the backup was interrupted'));
   const calls = createCalls(client, ended.signal);
   let current = Promise.resolve();
-  let silence: Millis = 0;
-  createInterface({ input: process.stdin })
-    .on('close', end)
-    .on('line', (line) => {
-      silence = 0;
-      const request = parseJson<WorkerRequest>(line);
-      if (request === undefined) return;
-      current = calls[request.call](request.argument as never).then(
-        (value) => send({ type: 'result', value }),
-        (error: unknown) => send({ type: 'failed', code: errorCode(error), text: errorMessage(error) }),
-      );
-    });
-  process.stdout.removeAllListeners('error').on('error', end);
-  for (const signal of ['SIGINT', 'SIGHUP', 'SIGTERM']) process.on(signal, end);
+  serveRequests<WorkerRequest>(SILENCE_MS, ({ call, argument }) => {
+    current = calls[call](argument as never).then(
+      (value) => send({ type: 'result', value }),
+      (error: unknown) => send({ type: 'failed', code: errorCode(error), text: errorMessage(error) }),
+    );
+  }).signal.addEventListener('abort', end);
   const isActive = createActivityCheck(process.pid);
-  for (; !ended.signal.aborted; await pause(clock, TICK_MS, ended.signal), silence += TICK_MS) {
-    if (isActive()) showActivity();
-    if (silence >= SILENCE_MS) end();
-  }
-  process.stdin.destroy();
+  for (; !ended.signal.aborted; await pause(clock, TICK_MS, ended.signal)) if (isActive()) showActivity();
   // An ordinary exit would wait for the threads that a hung target blocks.
   await current.finally(clock.after(CLOSE_MS, () => process.kill(process.pid, 'SIGKILL')));
   return 0;
