@@ -144,8 +144,9 @@ function readTree(text: string, problems: Problems): XmlElement | undefined {
   parser.on('cdata', readText);
   parser.on('doctype', () => problems.warning(placeOf(parser.position - 1), 'the DOCTYPE is ignored'));
   parser.on('error', ({ message }) => {
-    // readText reports this error, unless the text consists of Unicode spaces.
-    if (message !== OUTSIDE_ROOT) rejectSyntax(parser.position - 1, message);
+    const index = parser.position - 1;
+    // Outside the root, readText rejects plain text unless it is blank. An entity or CDATA section is never allowed there.
+    if (message !== OUTSIDE_ROOT || /[&[]/.test(text.charAt(index))) rejectSyntax(index, message);
   });
   parser.write(text).close();
   return root;
