@@ -54,6 +54,7 @@ function states({ services }: StatusDocument): Readonly<Record<string, string>> 
 const RELEASES = [
   { release: '0.1.0', lockedAt: 1_797_744_648_186, digest: /^922da2cd6c9f/ },
   { release: '9313c084', lockedAt: 1_798_801_254_120, digest: /^468c2ce0a888/ },
+  { release: '0.3.0', lockedAt: 1_799_182_459_116, digest: /^a5ac20a406a3/ },
 ];
 
 test.skipIf(process.getuid?.() !== 0).each(RELEASES)('a node reads the state of $release', async (sample) => {
