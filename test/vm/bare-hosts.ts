@@ -157,6 +157,15 @@ export function asOperator(lab: VmLab, command: string, timeout = WAIT_MS): Prom
 /** An emulated host also meets this deadtime on a busy machine. */
 const SLOW_TIMING = 'keepalive="2s" warntime="15s" deadtime="45s" initdead="600s"';
 
+/** Runs `picket init` without starting the cluster. */
+export async function runInit(lab: VmLab, options: string, peer = 'n2'): Promise<void> {
+  const bmcs = lab.nodes.map((node) => `${node}=${lab.bmcAddress(node)}`).join(' ');
+  await asOperator(
+    lab,
+    `picket init --node ${peer} --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /shared/bmc-password ${options} --no-start --yes`,
+  );
+}
+
 /** Runs `picket init`, and starts the cluster with the given attributes of `<heartbeat>` and longer watchdog times. */
 export async function initCluster(
   lab: VmLab,
@@ -164,11 +173,7 @@ export async function initCluster(
   options = '',
   peer = 'n2',
 ): Promise<void> {
-  const bmcs = lab.nodes.map((node) => `${node}=${lab.bmcAddress(node)}`).join(' ');
-  await asOperator(
-    lab,
-    `picket init --node ${peer} --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /shared/bmc-password ${options} --no-start --yes`,
-  );
+  await runInit(lab, options, peer);
   const script = `sed -Ei '/<heartbeat/ { s/ (fast_failover|keepalive|warntime|deadtime|initdead)="[^"]*"//g; s/<heartbeat/& fast_failover="yes" ${timing}/ }
       /<watchdog/ { s/ (timeout|lease)="[^"]*"//g; s/<watchdog/& timeout="15s" lease="20s"/ }' /etc/picket/cluster.xml
     ${recordDrill('i6300ESB timer')}

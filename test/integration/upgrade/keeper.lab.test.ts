@@ -1,4 +1,4 @@
-/** The keeper of 0.3.0 survives the upgrade of its node, and is replaced when the last node is upgraded. */
+/** The resident processes of 0.3.0 survive the upgrade of their node. Only the keeper is replaced, after the last node's upgrade. */
 import { expect, test } from 'vitest';
 import { libvirtMissing } from '#test/lab/libvirt.ts';
 import { releasedPair, WITHIN } from './released-pair.ts';
@@ -11,13 +11,18 @@ test.skipIf(missing)(
   'the new keeper holds its lease with the grants of the peer, and then of its keeper',
   async () => {
     const { hosts, lab, upgrade } = await releasedPair({ hasLease: true });
-    const keeper = async () => (await lab.exec('n1', ['pgrep', '-x', 'picket-keeper'])).stdout;
+    const pidOf = async (title: string) => (await lab.exec('n1', ['pgrep', '-ox', title])).stdout;
+    const keeper = () => pidOf('picket-keeper');
+    const others = () => Promise.all(['picket-feeder', 'picket-reset'].map(pidOf));
     await expect.poll(keeper, WITHIN).not.toBe('');
     const released = await keeper();
+    await expect.poll(others, WITHIN).not.toContain('');
+    const residents = await others();
     await upgrade('n1');
     expect(await keeper()).toBe(released);
     await upgrade('n2');
     await expect.poll(keeper, WITHIN).not.toBeOneOf(['', released]);
+    expect(await others()).toEqual(residents);
 
     await lab.setBootDelay('w', 'never');
     await Promise.all([
