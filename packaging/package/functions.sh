@@ -85,7 +85,7 @@ starts_at_boot() {
 }
 
 # picketd writes these drop-ins. Without a daemon that issues permits, the units could never start again. A unit is disabled
-# first, because it would start at the next boot as a second copy. With "all", a drop-in is removed even if that fails.
+# first, because it would start at the next boot as a second copy.
 remove_unit_guards() {
   for guard in /etc/systemd/system/*.d/50-managed-by-picket.conf; do
     [ -e "$guard" ] || continue
@@ -94,7 +94,7 @@ remove_unit_guards() {
       systemctl --quiet disable "$unit" 2>/dev/null || :
       if ! starts_at_boot "$unit"; then
         say "disabled $unit. If no other host runs it, run: systemctl enable --now $unit"
-      elif [ "${1-}" != all ]; then
+      else
         say "$unit stays blocked, because another unit would start it at boot. If no other host runs it, run: rm $guard; systemctl daemon-reload"
         continue
       fi
@@ -114,14 +114,6 @@ disable_autostart() {
     rm -f "$link"
     say "disabled the autostart of $guest. If no other host runs it, run: virsh autostart $guest"
   done
-}
-
-# Runs when another version has replaced this one, before that version reloads systemd and restarts the daemon.
-after_replace() {
-  grep -qs PICKET_GUARD_UNITS /usr/lib/systemd/system/picket.service && return 0
-  # The daemon of this version is still running, and restores the drop-ins unless this file exists.
-  [ ! -d /run/picket ] || : >/run/picket/unit-guards-removed
-  remove_unit_guards all
 }
 
 # Removes the compile cache, where entries from earlier versions would otherwise accumulate.
@@ -169,12 +161,36 @@ say_next() {
 }
 
 # An older daemon cannot read a newer ledger format. It would fail to start, and its host could be fenced.
-# $1 is the format that the version being installed can read.
 check_format() {
   { read -r title format _ </var/lib/picket/ledger; } 2>/dev/null || return 0
   [ "$title" = picket-ledger ] && [ "$format" -gt "$1" ] 2>/dev/null || return 0
   say "not installed: a newer version wrote /var/lib/picket/ledger in format $format, and this version reads only up to format $1"
   return 1
+}
+
+# Prints the version of the running daemon and of each member of its cluster. The daemon is queried directly, because the
+# installed command may already belong to another version. A daemon that does not respond must not block its own repair.
+running_versions() {
+  timeout 60 /usr/lib/picket/bin/node -e '
+    require("http").get({ socketPath: process.argv[1], path: "/v1/status" }, async (response) => {
+      const { node, version, nodes, view } = await require("stream/consumers").json(response);
+      console.log(node, version);
+      for (const one of nodes) if (view?.members.includes(one.name)) console.log(one.name, one.version ?? "");
+    });' /run/picket/control.sock 2>/dev/null || :
+}
+
+# This version can neither work with a daemon before 0.3.0, nor take over from one.
+check_origin() {
+  installed=$(/usr/lib/picket/bin/picket --version 2>/dev/null) || :
+  old=$({ running_versions; echo "$(uname -n) $installed"; } | sed -n 's/^\([^ ]*\) \(0\.[012]\.[0-9]*\).*/\1 has version \2/p' | head -n 1)
+  [ -n "$old" ] || return 0
+  say "not installed: $old. Install version 0.3.0 on this host and on all other nodes first"
+  return 1
+}
+
+# Runs before the daemon is stopped. $1 is the ledger format that the version being installed can read.
+before_install() {
+  check_format "$1" && check_origin
 }
 
 # Runs before removal. Services move to other nodes, or stop if this is the last node.

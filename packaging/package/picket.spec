@@ -31,7 +31,7 @@ cp -a #TREE#/. %{buildroot}/
 
 %pre -p /bin/sh
 #FUNCTIONS#
-check_format '#FORMAT#'
+before_install '#FORMAT#'
 
 # Unlike post, posttrans runs after the previous version's files are removed and its scripts have run.
 %posttrans -p /bin/sh
@@ -44,7 +44,7 @@ after_install
 
 %postun -p /bin/sh
 #FUNCTIONS#
-if [ "$1" = 0 ]; then after_remove; else after_replace; fi
+[ "$1" != 0 ] || after_remove
 
 %triggerin -p /bin/sh -- libvirt-daemon-driver-qemu, libvirt-daemon-driver-libxl
 #FUNCTIONS#

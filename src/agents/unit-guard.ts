@@ -16,8 +16,6 @@ export interface UnitGuardDeps {
 
 const UNITS = '/etc/systemd/system';
 const DROP_IN = '50-managed-by-picket.conf';
-/** The package creates this file in the run directory when it removes the drop-ins for a downgrade. */
-const REMOVED_MARKER = 'unit-guards-removed';
 const RELOAD_MS = 90_000;
 
 /**
@@ -26,7 +24,6 @@ const RELOAD_MS = 90_000;
  */
 export function createUnitGuard(deps: UnitGuardDeps): (units: ManagedUnits) => void {
   const { files, commands } = deps.ports;
-  const marker = `${deps.runDirectory}/${REMOVED_MARKER}`;
   /** Units that have a permit only because an operator has taken over their service. */
   const released = new Set<string>();
   let wanted: ManagedUnits = new Map();
@@ -65,7 +62,6 @@ export function createUnitGuard(deps: UnitGuardDeps): (units: ManagedUnits) => v
   async function needsRepair(units: ReadonlySet<string>): Promise<boolean> {
     for (const unit of units) {
       if ((await files.stat(`${UNITS}/${unit}.d/${DROP_IN}`)) !== undefined) continue;
-      if ((await files.stat(marker)) !== undefined) return false;
       deps.log.warn({ unit }, 'restoring the deleted drop-in that prevents manual starts of the unit');
       return true;
     }
@@ -76,7 +72,6 @@ export function createUnitGuard(deps: UnitGuardDeps): (units: ManagedUnits) => v
     const managed = new Set([...wanted.keys()].filter(isUnitName));
     const key = [...managed].join(' ');
     if (key === installed && !needsReload && !(await needsRepair(managed))) return undefined;
-    if (installed === undefined) await files.remove(marker);
     // The previous daemon may have exited between writing the drop-ins and the reload.
     needsReload ||= installed === undefined && managed.size > 0;
     const existing = (await files.list(UNITS)).flatMap((name) => /^(.+)\.d$/.exec(name)?.[1] ?? []);

@@ -4,13 +4,11 @@ import { once } from 'node:events';
 import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Commands, Log, ProcessId } from '#src/base/ports.ts';
+import type { Commands, ProcessId } from '#src/base/ports.ts';
 import { keeperKeys } from '#src/cluster/quorum/keeper-settings.ts';
 import type { KeeperSettings } from '#src/cluster/quorum/lease-keeper.ts';
-import { createWatchdogNotes } from '#src/cluster/quorum/watchdog-note.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
-import { createFiles } from '#src/host/files.ts';
 import { createRandom } from '#src/host/random.ts';
 import { createKeeper, openKeptLease } from '#src/host/watchdog/keeper-process.ts';
 import { openSharedFile, readTime, writeTime } from '#src/host/watchdog/resident-process.ts';
@@ -24,15 +22,12 @@ const keys = deriveKeys('test', [{ id: 1, secret: new Uint8Array(32).fill(7) }])
 
 async function fixture() {
   const runDirectory = await mkdtemp(`${tmpdir()}/picket-keeper-`);
-  const note = `${runDirectory}/watchdog.json`;
-  const armed = { boot: 'a', device: '/dev/null', timeout: 5_000, lease: 8_000, strict: true, heard: true };
-  await createWatchdogNotes(createFiles(), note, {} as Log).write(armed);
   const feeder = openSharedFile(`${runDirectory}/watchdog-lease`);
   const reset = openSharedFile(`${runDirectory}/watchdog-reset`);
   const first = clock.now() + (clock.origin ?? 0) + HOUR;
   for (const file of [feeder, reset]) writeTime(file, first);
   onTestFinished(() => rm(runDirectory, { recursive: true, force: true }));
-  return { runDirectory, note, feeder, reset, first };
+  return { runDirectory, feeder, reset, first };
 }
 
 test('the keeper renews the lease only with a grant, and exits when the watchdog is disarmed', async () => {
@@ -126,10 +121,4 @@ test('a renewal does not schedule a reset that the daemon has canceled', async (
   writeTime(reset, -1);
   openKeptLease(runDirectory, clock).extend(3 * HOUR, 4 * HOUR);
   expect([readTime(feeder) > first, readTime(reset)]).toEqual([true, -1]);
-});
-
-test('there is no lease to renew after a downgrade', async () => {
-  const { runDirectory, note } = await fixture();
-  await writeFile(note, '{"format":1,"boot":"a","device":"/dev/null","hasFeeder":true}');
-  expect(openKeptLease(runDirectory, clock).end()).toBeUndefined();
 });

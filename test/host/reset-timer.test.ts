@@ -3,11 +3,9 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Commands, Log, ProcessId } from '#src/base/ports.ts';
-import { createWatchdogNotes } from '#src/cluster/quorum/watchdog-note.ts';
+import type { Commands, ProcessId } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
-import { createFiles } from '#src/host/files.ts';
 import { createResetTimer } from '#src/host/watchdog/reset-timer.ts';
 
 const clock = createClock();
@@ -17,7 +15,7 @@ const HOUR = 3_600_000;
 
 async function fixture(trigger = 'sysrq') {
   const runDirectory = await mkdtemp(`${tmpdir()}/picket-reset-`);
-  const [sysrq, note] = [`${runDirectory}/${trigger}`, `${runDirectory}/watchdog.json`];
+  const sysrq = `${runDirectory}/${trigger}`;
   const real = createCommands();
   const started: ProcessId[] = [];
   const commands: Commands = {
@@ -32,13 +30,10 @@ async function fixture(trigger = 'sysrq') {
     for (const one of started) real.signalGroup(one, 'SIGKILL');
     await rm(runDirectory, { recursive: true, force: true });
   });
-  const armed = { boot: 'a', device: DEVICE, timeout: 5_000, lease: 8_000, strict: true, heard: true };
-  await createWatchdogNotes(createFiles(), note, {} as Log).write(armed);
   /** Each call represents a new daemon. */
   const timer = () => createResetTimer({ commands, clock, runDirectory, sysrq });
   return {
     sysrq,
-    note,
     started,
     timer,
     async arm() {
@@ -78,14 +73,6 @@ test('a daemon that may not postpone the reset restarts a killed timer with its 
   expect(await outcome()).toBe('');
   timer().set(DEVICE, undefined);
   expect(await outcome(2)).toBe('b');
-});
-
-test('the host is not reset after a downgrade to a version that does not postpone the reset', async () => {
-  const { arm, timer, outcome, note } = await fixture();
-  await arm();
-  await writeFile(note, JSON.stringify({ format: 1, boot: 'a', device: DEVICE, timeout: 5_000 }));
-  timer().set(DEVICE, clock.now());
-  expect(await outcome()).toBe('');
 });
 
 test('a plain file as the watchdog never causes a real reset', async () => {

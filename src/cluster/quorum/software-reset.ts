@@ -49,8 +49,8 @@ export function createSoftwareReset({ clock, timer, missed }: SoftwareResetDeps)
   let resetAt: Millis | undefined;
   let overdueAt: Millis | undefined;
   return {
-    inherit({ hasResetTimer, hasMissedReset }) {
-      if (hasResetTimer) resetAt = timer?.due();
+    inherit({ hasMissedReset }) {
+      resetAt = timer?.due();
       if (hasMissedReset) overdueAt = clock.now();
     },
     postpone(state, input) {
@@ -64,7 +64,7 @@ export function createSoftwareReset({ clock, timer, missed }: SoftwareResetDeps)
         overdueAt = input.now;
         if (isFirst) missed();
       }
-      // Version 0.2.0 leaves no time behind, so the longest one is assumed.
+      // If the previous daemon has left no time behind, the longest one is assumed.
       resetAt = at ?? resetAt ?? input.now + lease + 4 * timeout;
     },
     cancel() {

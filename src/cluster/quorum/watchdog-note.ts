@@ -9,10 +9,6 @@ export interface WatchdogNote extends FeedingRules {
   readonly timeout: Millis;
   /** A feeder process holds the device, instead of the daemon. */
   readonly hasFeeder?: true;
-  /** Versions up to 0.2.0 omit this field, which disables the reset that they would not postpone (host/watchdog/reset-timer.ts). */
-  readonly hasResetTimer?: true;
-  /** Likewise for the keeper, whose settings those versions would not update (host/watchdog/keeper-process.ts). */
-  readonly hasKeeper?: true;
   /** The host has kept running although it should have been reset. */
   readonly hasMissedReset?: true;
   /**
@@ -24,7 +20,13 @@ export interface WatchdogNote extends FeedingRules {
 
 export type WatchdogNotes = BootNotes<WatchdogNote>;
 
-type StoredNote = Omit<WatchdogNote, 'lease'> & { readonly patience: Millis };
+interface StoredNote extends Omit<WatchdogNote, 'lease'> {
+  readonly patience: Millis;
+  /** The reset timer of 0.3.0 survives an upgrade. Without this field, it exits instead of resetting the host. */
+  readonly hasResetTimer: true;
+  /** Without this field, the keeper of 0.3.0 renews no lease. */
+  readonly hasKeeper: true;
+}
 
 export function createWatchdogNotes(files: Files, path: string, log: Log): WatchdogNotes {
   const isNote = ({ device }: Partial<StoredNote>): boolean => typeof device === 'string';

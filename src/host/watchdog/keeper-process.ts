@@ -19,7 +19,6 @@ const LENGTH_OFFSET = 32;
 const SETTINGS_OFFSET = 40;
 /** This space is allocated by the first write, so that later ones succeed on a full file system. */
 const RESERVED_BYTES = 16_384;
-const NOTE_BYTES = 4_096;
 const PEER_KEYS = '"peerKeys"';
 const PROGRAM = `import(require('node:url').pathToFileURL(args[0]))`;
 
@@ -79,16 +78,6 @@ export function openKeptLease(runDirectory: string, { now, origin = 0 }: Clock):
   let last: { readonly revision: number; readonly settings: unknown } | undefined;
   let grants: SharedFile | undefined;
 
-  /** A daemon with an earlier version does not update the settings. See cluster/quorum/watchdog-note.ts. */
-  function isDowngraded(): boolean {
-    const note = openSharedFile(`${runDirectory}/watchdog.json`, { isReadOnly: true });
-    try {
-      return !note.read(Buffer.alloc(NOTE_BYTES), 0).includes('"hasKeeper"');
-    } finally {
-      note.close();
-    }
-  }
-
   return {
     isOver: () => readTime(feeder) < 0 || own.isDeleted(),
     settings() {
@@ -105,7 +94,7 @@ export function openKeptLease(runDirectory: string, { now, origin = 0 }: Clock):
     end() {
       const [deadline, resetAt] = [readTime(feeder), readTime(reset)];
       const isOverdue = resetAt > 0 && resetAt <= now() + origin;
-      return deadline <= 0 || isOverdue || isDowngraded() ? undefined : deadline - origin;
+      return deadline <= 0 || isOverdue ? undefined : deadline - origin;
     },
     extend(end, resetAt) {
       if (readTime(reset) > 0) writeTime(reset, resetAt + origin);

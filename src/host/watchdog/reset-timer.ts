@@ -12,12 +12,9 @@ import { createSupervisor } from './resident-supervisor.ts';
 const CANCELED = -1;
 const INTERVAL_MS: Millis = 500;
 
-/**
- * A plain file that simulates a watchdog never causes a real reset. After a downgrade, the daemon no longer postpones the
- * reset, which the process detects from that daemon's note (cluster/quorum/watchdog-note.ts).
- */
+/** A plain file that simulates a watchdog never causes a real reset. */
 const PROGRAM = `
-const [file, note, device, sysrq] = args;
+const [file, device, sysrq] = args;
 const shared = fs.openSync(file, 'r');
 const trigger = fs.openSync(fs.statSync(device).isCharacterDevice() ? sysrq : device + '.reset', 'a');
 const time = new Float64Array(2);
@@ -27,10 +24,7 @@ function isDue() {
 }
 for (; fs.fstatSync(shared).nlink > 0; sleep(${INTERVAL_MS})) {
   if (!isDue()) continue;
-  if (time[0] === ${CANCELED} || !fs.readFileSync(note, 'utf8').includes('"hasResetTimer"')) break;
-  // A daemon that has just written the note has postponed the reset before that.
-  if (!isDue() || time[0] === ${CANCELED}) continue;
-  fs.writeSync(trigger, 'b');
+  if (time[0] !== ${CANCELED}) fs.writeSync(trigger, 'b');
   break;
 }`;
 
@@ -49,13 +43,7 @@ export function createResetTimer(deps: ResetTimerDeps): ResetTimer {
     set: (device, at) =>
       withFile((file) => {
         if (at !== undefined) writeTime(file, at + (clock.origin ?? 0));
-        if (readTime(file) > 0)
-          keepRunning(PROGRAM, () => [
-            path,
-            `${runDirectory}/watchdog.json`,
-            deps.device ?? device,
-            deps.sysrq,
-          ]);
+        if (readTime(file) > 0) keepRunning(PROGRAM, () => [path, deps.device ?? device, deps.sysrq]);
       }),
     cancel: () => withFile((file) => writeTime(file, CANCELED)),
     due() {

@@ -80,7 +80,7 @@ export interface SharedFile {
   close(): void;
 }
 
-export function openSharedFile(path: string, { isReadOnly = false } = {}): SharedFile {
+export function openSharedFile(path: string): SharedFile {
   function access<T>(call: () => T): T {
     try {
       return call();
@@ -88,8 +88,7 @@ export function openSharedFile(path: string, { isReadOnly = false } = {}): Share
       throw new HostError('EIO', hostError(error, `access ${path}`).message);
     }
   }
-  const flags = isReadOnly ? constants.O_RDONLY : constants.O_RDWR | constants.O_CREAT;
-  const fd = access(() => openSync(path, flags, 0o600));
+  const fd = access(() => openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600));
   const write = (data: NodeJS.ArrayBufferView, offset: number): void =>
     void access(() => writeSync(fd, data, 0, data.byteLength, offset));
   function read<T extends NodeJS.ArrayBufferView>(data: T, offset: number): T {

@@ -206,16 +206,6 @@ describe.skipIf(missing)('a managed unit', () => {
   });
 
   thoroughTest(
-    'stays protected through an upgrade, and is released by a downgrade to a version without permits',
-    async () => {
-      const replace = `/var/lib/dpkg-lab/info/picket.postrm upgrade 0.0.1; find /etc/systemd/system -name '*-by-picket.conf'`;
-      expect(await hosts.shell('n1', replace)).toContain('shop.service.d');
-      await hosts.shell('n1', 'sed -i /PICKET_GUARD_UNITS/d /usr/lib/systemd/system/picket.service');
-      expect(await hosts.shell('n1', replace)).toBe('');
-    },
-  );
-
-  thoroughTest(
     'is released when it is removed from cluster.xml, and when Picket is uninstalled',
     async () => {
       await hosts.shell(
