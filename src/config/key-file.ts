@@ -79,7 +79,7 @@ export async function readKeyFile(
   }
 }
 
-/** The ID of a key that has no explicit ID. Older versions of `keygen` assigned it to every key. */
+/** The ID of a key that has no explicit ID. Many clusters use it, so it identifies no particular key. */
 export const COMMON_ID = 1;
 
 /** Returns a new key file with one random key, to be written with mode 0600. */

@@ -6,8 +6,6 @@ import { type Files, HostError } from '#src/base/ports.ts';
 
 /** The reserved bytes by file name. A ledger of a thousand services fits, and the start counter needs only one block. */
 const RESERVED = { ledger: 1024 * 1024, starts: 1 } as const;
-/** Earlier releases reserved space in this file. */
-const BALLAST = 'ballast';
 
 export interface DurableDirectory {
   readonly path: string;
@@ -29,15 +27,10 @@ export function createDurableDirectory(files: Files, path: string): DurableDirec
         await files.writeDurably(file, content(0), 0o600);
       } catch (error) {
         if (!isDiskFull(error)) throw error;
-        if (await files.writeReserved(file, content(RESERVED[name]))) return;
-        // Nothing is reserved yet at the first start after an upgrade.
-        if ((await files.stat(`${path}/${BALLAST}`)) === undefined) throw error;
-        await files.remove(`${path}/${BALLAST}`);
-        await files.writeDurably(file, content(0), 0o600);
+        if (!(await files.writeReserved(file, content(RESERVED[name])))) throw error;
       }
     },
     async reserve() {
-      await files.remove(`${path}/${BALLAST}`);
       await files.reserve(new Map(Object.entries(RESERVED).map(([name, size]) => [`${path}/${name}`, size])));
     },
   };

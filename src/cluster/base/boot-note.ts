@@ -14,11 +14,6 @@ export type NoteFiles = Pick<Files, 'read' | 'writeDurably' | 'remove'>;
 
 const FORMAT = 1;
 
-/** The format version of a note. Notes written by the first release have none. */
-interface Formatted {
-  readonly format?: number;
-}
-
 /** `about` names the subject of the notes in log messages. `isNote` validates the fields other than `boot`. */
 export function createBootNotes<T extends { readonly boot: string }>(
   {
@@ -34,7 +29,9 @@ export function createBootNotes<T extends { readonly boot: string }>(
       try {
         const bytes = await files.read(path);
         if (bytes === undefined) return undefined;
-        const value = JSON.parse(new TextDecoder().decode(bytes)) as (Partial<T> & Formatted) | null;
+        const value = JSON.parse(new TextDecoder().decode(bytes)) as
+          | (Partial<T> & { format?: number })
+          | null;
         if (value?.boot !== boot) return undefined;
         const { format = FORMAT, ...note } = value;
         if (format > FORMAT)
