@@ -4,7 +4,9 @@
  *
  * - The guard uses the same proof as a probe of the source (arrival.ts). The source's libvirt must report
  *   `shut off (migrated)`, with the same statistics as the migration that delivered the copy.
- * - Xen has no statistics, so the guard exits there if it loses contact with the source after the copy has arrived.
+ * - Xen has no statistics, so the guard must watch the source without a gap. It uses one address, and exits if it loses
+ *   contact after the copy has arrived. It also exits if the elapsed time of the source's job decreases while the copy
+ *   exists, because another migration has then begun between two polls.
  * - If the source has resumed the guest, the copy is stale. The guard destroys it unless the daemons do so first.
  * - It acts only while the handover note of its own migration is unchanged. picketd changes the note before it pauses or
  *   stops the guest, or reports it as stopped after the migration.
@@ -32,12 +34,20 @@ settled() {
 }
 identity() { call "$1" domjobinfo '${LAST_MIGRATION.join(' ')}' | grep -E '${IDENTIFYING.source}'; }
 current() { ! $statistics || { received=$(identity "$here") && [ "$received" = "$(identity "$1")" ]; }; }
+same_job() {
+  now=$(call "$1" domjobinfo | sed -n 's/^Time elapsed: *\\([0-9]*\\).*/\\1/p')
+  [ -z "$now" ] || { [ "$now" -ge "$elapsed" ] && elapsed=$now; }
+}
 for source; do
   state=$(call "$source" domstate --reason) && break
 done
 [ "$state" != 'paused (user)' ] || exit 0
+$statistics || set -- "$source"
+elapsed=0
 while sleep 1 && awaited; do
-  case $(settled "$here") in
+  state=$(settled "$here")
+  $statistics || case $elapsed:$state in 0: | *:'shut off'*) elapsed=0 ;; *) same_job "$1" || exit ;; esac
+  case $state in
     'paused (migrating)' | 'paused (starting up)') continue ;;
     paused*) ;;
     *) continue ;;

@@ -65,13 +65,10 @@ export async function migrateGuest(
     return result;
   }
   // libvirt also reports success when it fails to destroy the source.
-  const steady = await uncancelled(guest);
-  const after = await steady.observe();
+  const after = await (await uncancelled(guest)).observe();
   if (after.kind === 'silent' || (after.kind === 'known' && kindOf(after.domain) !== 'off')) return result;
   await writeHandoverNote(operation, { role: 'source', guest: state, gone: true });
-  const why =
-    operation.coordinatorResumes || state === 'paused' ? undefined : await resumeOnTarget(steady, target);
-  return why === undefined ? result : failed(why);
+  return result;
 }
 
 /**
@@ -146,41 +143,6 @@ async function mayRetry(guest: Guest, { uri }: Route): Promise<boolean> {
     if (there.state !== undefined && kindOf(there.state) === 'off') return true;
   }
   return false;
-}
-
-/**
- * Resumes the guest through the target's libvirt. This is needed while any member runs an older release that cannot
- * resume a guest on request. The guest must be off on this host. Returns the reason if the target is unreachable.
- */
-export async function resumeOnTarget(guest: Guest, target: MigrationTarget): Promise<string | undefined> {
-  const { driver, operation } = guest;
-  const settings = migrationSettings(operation.resource.attributes, driver);
-  let why = `${target.nodeName} has no address`;
-  for (const { uri } of routesTo(target, settings, driver)) {
-    const answer = await callVirsh(operation, uri, ['resume', guest.name], Math.min(QUERY_MS, guest.left()));
-    // A refusal means that the guest is gone or already running.
-    if (answer.kind !== 'silent') return undefined;
-    why = answer.message;
-  }
-  return `the guest is paused on ${target.nodeName}, where libvirt does not respond: ${why}`;
-}
-
-/**
- * Destroys the paused copy that a failed migration left on the target. This is needed while any member runs an older
- * release, because the target would report that copy as a running guest. The guest must be on this host, and no
- * migration may be in progress.
- */
-export async function discardOnTarget(guest: Guest, target: MigrationTarget): Promise<void> {
-  const { driver, operation, name } = guest;
-  const settings = migrationSettings(operation.resource.attributes, driver);
-  for (const { uri } of routesTo(target, settings, driver)) {
-    // An unreachable target must not use up the time of the probe.
-    const limit = Math.min(QUERY_MS, guest.left() / 3);
-    const answer = await callVirsh(operation, uri, ['domstate', '--reason', name], limit);
-    if (answer.kind === 'done' && answer.state?.state === 'paused')
-      await callVirsh(operation, uri, ['destroy', name], limit);
-    if (answer.kind !== 'silent') return;
-  }
 }
 
 function resultOf({ answer, ended, goesOn }: JobEnd): OperationResult {

@@ -13,7 +13,6 @@ import { type FullDisks, hasIoError } from './full-disk.ts';
 import { type Guest, isHere, type Observation } from './guest.ts';
 import { dismissGuard, readHandoverNote, removeHandoverNote } from './handover-note.ts';
 import { livenessCheck } from './liveness-check.ts';
-import { discardOnTarget, resumeOnTarget } from './migrate.ts';
 import { findQemu } from './qemu-process.ts';
 import { guestSettings } from './settings.ts';
 import { clearStalePause } from './stale-pause.ts';
@@ -61,8 +60,9 @@ export async function monitorGuest(
     if (operation.migrationEnded === true) await dismissGuard(operation);
     return withHandover(guest, result);
   }
+  // Any earlier migration is over once the guest is known to stay on this host.
   if (operation.probe === true && isHere(observation) && result.status !== 'unknown')
-    await endHandover(guest);
+    await removeHandoverNote(operation);
   if (result.status !== 'running' || depth < DEEP_CHECK_DEPTH || observation.kind !== 'known') return result;
   return (await checkXen(guest)) ?? (await checkQemu(guest)) ?? (await checkInside(guest)) ?? result;
 }
@@ -78,10 +78,10 @@ async function checkInside(guest: Guest): Promise<MonitorResult | undefined> {
  * off for any other reason gets no proof, because it may have run here after the target received its copy.
  */
 async function withHandover(guest: Guest, result: MonitorResult): Promise<MonitorResult> {
-  const { coordinatorResumes, leftFor } = guest.operation;
+  const { leftFor } = guest.operation;
   const note = await readHandoverNote(guest.operation);
   if (note?.role !== 'source' || (!note.gone && (!result.migrated || leftFor === undefined))) return result;
-  const isUnobserved = leftFor?.isAbsent === true && coordinatorResumes && note.guest === 'running';
+  const isUnobserved = leftFor?.isAbsent === true && note.guest === 'running';
   if (leftFor !== undefined && (isUnobserved || !note.gone)) {
     const arrival = await findArrival(guest, leftFor);
     // A target that has died must not prevent the recovery of the guest.
@@ -95,22 +95,11 @@ async function withHandover(guest: Guest, result: MonitorResult): Promise<Monito
     if (isUnobserved && (state === undefined || kindOf(state) !== 'running'))
       return undecided(`the guest is ${state ? stateText(state) : 'missing'} on ${leftFor.nodeName}`);
   }
-  if (coordinatorResumes) return { ...result, handover: note.guest };
-  const why = note.guest === 'running' && leftFor ? await resumeOnTarget(guest, leftFor) : undefined;
-  return why === undefined ? result : undecided(why);
+  return { ...result, handover: note.guest };
 }
 
 function undecided(reason: string): MonitorResult {
   return { status: 'unknown', reason };
-}
-
-/** Cleans up after any earlier migration, once the guest is known to stay on this host. */
-async function endHandover(guest: Guest): Promise<void> {
-  const { operation } = guest;
-  const { coordinatorResumes, leftFor } = operation;
-  const isSource = leftFor !== undefined && (await readHandoverNote(operation))?.role === 'source';
-  if (isSource && !coordinatorResumes && isHere(await guest.observe())) await discardOnTarget(guest, leftFor);
-  await removeHandoverNote(operation);
 }
 
 /** Queries only libvirt, because this runs periodically for every guest that belongs to another node. */

@@ -8,7 +8,6 @@ import { findDefinition } from './definition.ts';
 import { kindOf, stateText } from './domain-state.ts';
 import { type Guest, openGuest, queryWithRetry } from './guest.ts';
 import { awaitHandover } from './handover-guard.ts';
-import { removeHandoverNote } from './handover-note.ts';
 import { guestSettings } from './settings.ts';
 
 const LIBVIRT_MS: Millis = 5_000;
@@ -25,11 +24,7 @@ export async function prepareGuest(operation: Operation): Promise<OperationResul
   const guest = await openGuest(operation);
   const why = (await removeLeftovers(guest)) ?? (await lacksMemory(guest));
   if (why !== undefined) return failed(why);
-  // A source with an older release never confirms a handover. With a note, a guest that an operator had paused would
-  // then be mistaken for a leftover copy and destroyed.
-  await (operation.coordinatorResumes
-    ? awaitHandover(guest, operation.arrivesFrom)
-    : removeHandoverNote(operation));
+  await awaitHandover(guest, operation.arrivesFrom);
   return { ok: true };
 }
 

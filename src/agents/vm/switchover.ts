@@ -25,8 +25,8 @@
  * - The proof allows only the resume. The operation continues until QEMU is gone, and the probes wait for it. The
  *   service therefore changes its owner, and DRBD is demoted, no earlier than without this proof.
  * - With post-copy, the target already runs, and refuses the resume.
- * - Xen has no such process, and a cluster in which the source must resume the target has no use for the proof. There,
- *   and whenever a part of the proof is missing, the guest stays paused until a probe or handover-guard.ts finds the handover.
+ * - Xen has no such process. There, and whenever a part of the proof is missing, the guest stays paused until a probe or
+ *   handover-guard.ts finds the handover.
  */
 import { type Cancel, type Files, type Millis, pause, readTextOrEmpty } from '#src/base/ports.ts';
 import { LIFECYCLE, subscribe } from '#src/libvirt/domain-events.ts';
@@ -43,9 +43,9 @@ const SHORTEST_POLL_MS: Millis = 4;
 /** Call this before the migration of a running guest, and cancel the watch when libvirt has replied. Never rejects. */
 export async function watchSwitchover(guest: Guest): Promise<Cancel> {
   const { name, uri, operation } = guest;
-  const { switchover, coordinatorResumes, ports, log } = operation;
+  const { switchover, ports, log } = operation;
   const { clock, files } = ports;
-  if (switchover === undefined || coordinatorResumes !== true || !isLocalQemu(uri)) return () => {};
+  if (switchover === undefined || !isLocalQemu(uri)) return () => {};
   const qemu = (await flushesDisks(files, name)) ? await qemuOf(files, name) : undefined;
   const began = clock.wall();
   const over = new AbortController();

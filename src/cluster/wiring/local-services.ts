@@ -9,7 +9,6 @@ import { nodesToUpgrade } from '#src/cluster/ledger/upgrade.ts';
 import { redactingAgents } from '#src/config/secrets/redacting-agents.ts';
 import { findService } from '#src/config/services/find.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
-import { hasAbility } from '#src/membership/peer-view.ts';
 import { createLocalServices } from '#src/resources/node/local-services.ts';
 import type { LocalDeps, LocalServices } from '#src/resources/node/local-types.ts';
 import { afterLateShutdown } from '#src/resources/rules/canceled-move.ts';
@@ -53,10 +52,6 @@ export function wireLocalServices(
     migrates: (service) => serviceEntry(ledger(), service)?.state === 'migrating',
     migrationEnded: (service) => serviceEntry(ledger(), service)?.migration === undefined,
     isUnmanaged: (service) => isUnmanaged(ledger(), service),
-    coordinatorResumes: () =>
-      (membership().agreement.activeView?.members ?? []).every(
-        ({ id }) => id === self.id || hasAbility(membership().peer(id), 'controls-guests'),
-      ),
     isGraceful(service) {
       const entry = serviceEntry(ledger(), service);
       if (entry === undefined || !mayRunOn(entry).includes(self.id)) return false;

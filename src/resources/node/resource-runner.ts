@@ -98,7 +98,6 @@ export interface RunnerDeps
     | 'clusterName'
     | 'runDirectory'
     | 'needsReset'
-    | 'coordinatorResumes'
     | 'migrationEnded'
     | 'force'
     | 'forcedOff'
@@ -153,7 +152,6 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       started: () => {},
       unnoted: deps.unnoted?.(service) === true,
       migrationEnded: deps.migrationEnded?.(service) === true,
-      coordinatorResumes: deps.coordinatorResumes?.() ?? true,
     };
   }
 

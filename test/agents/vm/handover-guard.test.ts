@@ -20,11 +20,12 @@ const completed = (bytes: number, elapsed: number): string =>
 const [RECEIVED, SENT, SENT_LATER] = [completed(5000, 810), completed(5000, 815), completed(5100, 815)];
 const NO_STATISTICS = 'Job type: 0\n';
 
-/** The first address of the source is unreachable. Each state is used once, and the last one repeats. */
+/** The first address of the source is unreachable. Each state and job is used once, and the last one repeats. */
 const VIRSH = `case $3 in *192.0.2.1*) exit 1 ;; *192.0.2.2*) host=source ;; *) host=here ;; esac
+next() { head -n 1 $1 && { [ $(wc -l <$1) = 1 ] || sed -i 1d $1; }; }
 case $4 in
-  domstate) head -n 1 $host; [ $(wc -l <$host) = 1 ] || sed -i 1d $host ;;
-  domjobinfo) if [ $5 = --completed ]; then cat $host.completed; else echo "Job type: $(cat $host.job || echo None)"; fi ;;
+  domstate) next $host ;;
+  domjobinfo) if [ $5 = --completed ]; then cat $host.completed; else printf "Job type: $(next $host.job || echo None)\\n"; fi ;;
   *) echo $4 $host >>changes ;;
 esac`;
 /** The note changes in the fifth pause, as when picketd stops the guest. */
@@ -103,6 +104,14 @@ test.each([
   expect(await changesOf([ARRIVED], ['running (booted)', ...source], xen)).toBe(changes);
 });
 
+test.each([
+  ['is resumed after one job', [9000, 9900, 11000, 11100], 'resume here'],
+  ['stays paused if another job has begun between two polls', [9000, 9900, 300, 400], ''],
+])('under Xen, the copy %s', async (_, times, changes) => {
+  const job = [...times.map((ms) => `Unbounded\\nTime elapsed:     ${ms}         ms`), 'None'].join('\n');
+  expect(await changesOf([ARRIVED], ['running (booted)', GONE], { hypervisor: 'xen', job })).toBe(changes);
+});
+
 test('the target refuses a migration whose guard cannot start', async () => {
   const { agent, operation, during } = scriptLibvirt({ domstate: ['shut off (unknown)'] });
   const launch = () => Promise.reject(new HostError('EAGAIN', 'cannot start /usr/bin/env: EAGAIN'));
@@ -110,7 +119,6 @@ test('the target refuses a migration whose guard cannot start', async () => {
   const prepared = agent.migration?.prepare({
     ...operation,
     ports,
-    coordinatorResumes: true,
     arrivesFrom: SOURCE,
   });
   expect(await during(Promise.resolve(prepared))).toMatchObject({
@@ -140,11 +148,7 @@ test.each([
   ['running (unpaused)', { status: 'not-running', handover: 'running' }],
   [ARRIVED, { status: 'unknown', reason: 'the guest is paused (user) on n2' }],
 ])('the source reports a guest that is %s on an absent target', async (state, result) => {
-  const { agent, operation, during } = scriptLibvirt(
-    { domstate: [GONE, state] },
-    {},
-    { coordinatorResumes: true },
-  );
+  const { agent, operation, during } = scriptLibvirt({ domstate: [GONE, state] });
   await writeHandoverNote(operation, { role: 'source', guest: 'running', gone: true });
   const probe = { ...operation, probe: true, leftFor: { ...SOURCE, isAbsent: true } } as const;
   expect(await during(agent.monitor(probe, 0))).toMatchObject(result);
@@ -152,9 +156,7 @@ test.each([
 
 /** A source whose daemon has missed the end of the migration. libvirt reports the guest as migrated. */
 async function returnedSource(script: Script, attributes = {}, isAbsent = false) {
-  const { agent, operation, during } = scriptLibvirt({ shutdown: [NOT_RUNNING], ...script }, attributes, {
-    coordinatorResumes: true,
-  });
+  const { agent, operation, during } = scriptLibvirt({ shutdown: [NOT_RUNNING], ...script }, attributes);
   await writeHandoverNote(operation, { role: 'source', guest: 'running' });
   const leftFor = { nodeName: 'n2', addresses: ['192.0.2.2'], ...(isAbsent && { isAbsent }) };
   return {

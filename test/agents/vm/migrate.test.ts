@@ -202,7 +202,6 @@ describe('post-copy', () => {
 });
 
 describe('the handover', () => {
-  const CURRENT = { coordinatorResumes: true } as const;
   const probe = ({ agent, operation, during }: ScriptedLibvirt) =>
     during(agent.monitor({ ...operation, probe: true }, 0));
 
@@ -219,7 +218,7 @@ describe('the handover', () => {
     ],
     ['libvirt reported success and resumed the source', [RUNS, RUNS, 'shut off (shutdown)'], '', undefined],
   ])('is reported correctly when %s', async (_case, domstate, reply, handover) => {
-    const world = scriptLibvirt({ domstate, migrate: [reply] }, {}, CURRENT);
+    const world = scriptLibvirt({ domstate, migrate: [reply] });
     await migrate(world);
     const found = await probe(world);
     expect([found.status, found.handover]).toEqual(['not-running', handover]);
@@ -233,40 +232,11 @@ describe('the handover', () => {
     ['running (migrated)', { status: 'running' }],
   ])('is complete only when the target has all of the memory: %s', async (state, expected) => {
     const script = { domstate: [state], domjobinfo: [NO_JOB] };
-    expect(await probe(scriptLibvirt(script, {}, CURRENT))).toMatchObject(expected);
+    expect(await probe(scriptLibvirt(script))).toMatchObject(expected);
   });
-
-  it.each([
-    [RUNS, true],
-    ['paused (user)', false],
-  ])('is completed by the source in a half-upgraded cluster: %s', async (state, resumes) => {
-    const world = scriptLibvirt({ domstate: [state, OFF] });
-    await migrate(world);
-    expect(await probe(world)).not.toHaveProperty('handover');
-    expect(world.calls.includes('resume g')).toBe(resumes);
-  });
-
-  it.each([
-    ['paused (user)', true],
-    [RUNS, false],
-  ])(
-    'that fails in a half-upgraded cluster leaves no paused copy on the target: %s',
-    async (copy, destroys) => {
-      // The first four answers are the source's.
-      const world = scriptLibvirt({
-        domstate: [RUNS, RUNS, RUNS, RUNS, copy],
-        migrate: [{ error: 'lost' }],
-        domjobinfo: [SENDING, NO_JOB],
-      });
-      await migrate(world);
-      const found = world.agent.monitor({ ...world.operation, probe: true, leftFor: TARGET }, 0);
-      expect(await world.during(found)).toMatchObject({ status: 'running' });
-      expect(world.calls.includes('destroy g')).toBe(destroys);
-    },
-  );
 
   async function arrived(...later: string[]): Promise<ScriptedLibvirt> {
-    const world = scriptLibvirt({ domstate: [OFF, 'paused (user)', ...later] }, { no_kill: 'yes' }, CURRENT);
+    const world = scriptLibvirt({ domstate: [OFF, 'paused (user)', ...later] }, { no_kill: 'yes' });
     const prepared = world.agent.migration?.prepare(world.operation);
     expect(prepared && (await world.during(prepared))).toEqual({ ok: true });
     return world;

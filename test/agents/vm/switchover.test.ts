@@ -72,7 +72,6 @@ async function watched(fields: Partial<Operation> = {}, suspended = 'g', status 
   let isDiskFull = false;
   const operation: Operation = {
     ...scripted,
-    coordinatorResumes: true,
     switchover: { paused: () => steps.push('paused'), handedOver: () => steps.push('handed over') },
     ports: {
       clock,
@@ -182,7 +181,6 @@ it('a handover that cannot be stored is not reported', async () => {
 
 it.each([
   ['for another guest', {}, 'other'],
-  ['if the source must resume the target', { coordinatorResumes: false }, 'g'],
   ['under Xen', { resource: { type: 'vm', name: 'g', attributes: { hypervisor: 'xen' } } }, 'g'],
 ])('nothing is reported %s', async (_case, fields, suspended) => {
   const { steps, change } = await watched(fields, suspended);

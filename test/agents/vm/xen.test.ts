@@ -183,27 +183,12 @@ describe('a guest that has arrived', () => {
         Promise.reject(new Error('the agent cannot migrate')),
     );
 
-  it('stays paused until the source has released it', async () => {
+  it('stays paused until the coordinator has it resumed', async () => {
     const world = xen({ domstate: [RUNS, 'shut off (migrated)'] });
     expect(await migration(world)).toEqual({ ok: true });
-    const [migrate, resume] = world.calls.filter((call) => /^(migrate|resume)/.test(call));
-    expect(migrate).toContain(' --suspend ');
-    expect(resume).toBe('resume g');
-  });
-
-  it('is reported if the target libvirt does not resume it', async () => {
-    const world = xen({ domstate: [RUNS, 'shut off (migrated)'], resume: [LATE] });
-    expect(await migration(world)).toMatchObject({
-      ok: false,
-      reason: expect.stringMatching(/^the guest is paused on n2, where libvirt does not respond/),
-    });
-  });
-
-  it('is not resumed by the next daemon on the source without a record of the migration', async () => {
-    const { agent, operation, during, calls } = xen({ domstate: ['shut off (migrated)'] });
-    const probe = { ...operation, probe: true, leftFor: TARGET };
-    expect(await during(agent.monitor(probe, 0))).toMatchObject({ status: 'not-running' });
-    expect(calls).not.toContain('resume g');
+    expect(world.calls.filter((call) => /^(migrate|resume)/.test(call))).toEqual([
+      expect.stringContaining(' --suspend '),
+    ]);
   });
 
   it('is not reported as a guest that an operator should resume', async () => {

@@ -31,7 +31,6 @@ async function quietGuest() {
   const operation = (node: string, announce = 'yes') =>
     fixture.operation(node, name, {
       attributes: { xmlfile: xmlFile, announce, ...TCP },
-      coordinatorResumes: true,
     });
   return {
     name,
