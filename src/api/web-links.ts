@@ -23,9 +23,8 @@ export interface Link {
   readonly expires: Millis;
   /** The loopback port for an SSH tunnel; null if the page has its own address. */
   readonly port: number | null;
-  /** The remaining fields are absent if the running picket-web is of an older version. */
-  readonly id?: string;
-  readonly local?: boolean;
+  readonly id: string;
+  readonly local: boolean;
   /** Why the link is local although that was not requested. */
   readonly cause?: string;
 }
@@ -40,8 +39,6 @@ export function webPlaces(controlSocket: string): { readonly socket: string; rea
 }
 
 const RESPONSE_TIMEOUT: Millis = 15_000;
-const OLD_SERVER =
-  'the running picket-web is too old for this option. After an update, run: systemctl restart picket-web';
 
 /** Returns undefined if picket-web is not running. Rejects with ControlError. */
 export function askForLink(socket: string, wanted: LinkRequest): Promise<Link | undefined> {
@@ -59,7 +56,6 @@ export async function revokeLinks(
   socket: string,
   { match, by }: RevokeLinks,
 ): Promise<readonly string[] | undefined> {
-  // A released version would ignore `match` on its own route, and revoke all links.
   const reply = await ask(socket, match === undefined ? '/revoke' : '/revoke-matching', { match, by });
   return reply === undefined
     ? undefined
@@ -71,10 +67,7 @@ async function ask(socketPath: string, path: string, body: object): Promise<unkn
     const { status, text } = await post(socketPath, path, JSON.stringify(body));
     const found = JSON.parse(text) as Readonly<Record<string, unknown>>;
     if (status === 200) return found;
-    const detail = String(found['detail']);
-    // Released versions treat every unknown request as one for a link.
-    const isOld = detail.startsWith('unknown field') || (status === 400 && path === '/list');
-    throw new ControlError('refused', isOld ? OLD_SERVER : detail);
+    throw new ControlError('refused', String(found['detail']));
   } catch (error) {
     const failure = asControlError(error, socketPath, 'picket-web');
     if (failure.kind === 'no-daemon' && failure.code !== 'EINVAL') return undefined;

@@ -3,9 +3,6 @@ import manifest from '../../package.json' with { type: 'json' };
 
 export const VERSION: string = manifest.version;
 
-/** The first builds of this version announce no version to their peers. */
-export const UNANNOUNCED_VERSION = '0.1.0';
-
 /** Defined by tools/bundle.ts. */
 declare const PICKET_COMMIT: string | undefined;
 

@@ -92,14 +92,6 @@ describe('names', () => {
     expect(sent).toEqual([]);
   });
 
-  test('move does not stop a service if the daemon is too old to report its guests', async () => {
-    const { client, sent } = setUp();
-    const { conditions: _, ...released } = await client.status();
-    const old = { ...client, status: async () => released };
-    await expect(moveCommand(old, 'web', 'n2', { quiet: true })).rejects.toThrow('picket migrate');
-    expect(sent).toEqual([]);
-  });
-
   test('service list shows the state and node of each service', async () => {
     const { client, output } = setUp();
     await serviceListCommand(client, {});

@@ -1,6 +1,5 @@
 /** `picket reboot`: the request, the wait, and the output for each outcome. */
 import { expect, test } from 'vitest';
-import { refuse } from '#src/api/problem.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { NodeStatus } from '#src/api/types/status.ts';
 import { healthy, NOW, node } from '#test/api/sample-status.ts';
@@ -102,15 +101,6 @@ test('--no-wait returns once the command is accepted', async () => {
   const ran = await runCli('picket', ['reboot', 'node2', '--no-wait'], { socket: socketPath });
   expect(ran).toEqual({ code: 0, stdout: `${message}\n`, stderr: '' });
   expect(cluster.received).toMatchObject([{ verb: 'reboot', wait: false, stop: false }]);
-});
-
-test('an earlier release, which cannot exclude migrations, gets the default as a fixed timeout', async () => {
-  const { socketPath, cluster } = await serve();
-  const { restrict } = cluster;
-  cluster.restrict = (command) =>
-    command.excludeMigrations === undefined ? restrict(command) : refuse(400, 'unknown field');
-  expect((await runCli('picket', ['reboot', 'node2', '--no-wait'], { socket: socketPath })).code).toBe(0);
-  expect(cluster.received).toMatchObject([{ verb: 'reboot', timeout: 30 * 60_000 }]);
 });
 
 test.each([[[]], [['node2', '--timeout', 'soon']], [['node2', '--timeout', '0']]])(

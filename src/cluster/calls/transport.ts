@@ -6,7 +6,6 @@ import { reportEchoAge } from '#src/cluster/fencing/withheld-echoes.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { LONGEST_MIGRATION_MS } from '#src/config/services/migration-limits.ts';
 import { sameEpoch, sameMember } from '#src/membership/epoch.ts';
-import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import { createExchange, type ExchangeDeps, refuse } from './exchange.ts';
@@ -47,13 +46,6 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
     async order(view, node, service, operation, target) {
       const member = view.members.find((one) => one.id === node);
       if (member === undefined) return { kind: 'unknown', reason: `${deps.nodeName(node)} is not a member` };
-      // The first release closes the session when it receives an unknown operation.
-      if (
-        operation === 'pause' &&
-        node !== self.id &&
-        !hasAbility(deps.membership().peer(node), 'controls-guests')
-      )
-        return { kind: 'unknown', reason: `${deps.nodeName(node)} runs a release that cannot pause guests` };
       await deps.membership().stallCheck.confirmed();
       const { activeView } = deps.membership().agreement;
       if (!sameEpoch(activeView?.epoch, view.epoch)) return { kind: 'unknown', reason: 'the view has ended' };

@@ -86,15 +86,7 @@ async function askSource(
   const answer = await deps.rpc.ask(source, 'check-cancel', { service: id });
   if (!(answer instanceof Error))
     return answer.objection === undefined ? undefined : refuse(deps, id, 'FAIL', advise`${answer.objection}`);
-  const name = deps.nodeName(source);
-  return answer.kind === 'too-old'
-    ? refuse(
-        deps,
-        id,
-        'FAIL',
-        advise`${name} ${answer.clause}. Run virsh domjobabort for the guest on ${name}`,
-      )
-    : refuse(deps, id, 'AGAIN', advise`${name} ${answer.clause}`);
+  return refuse(deps, id, 'AGAIN', advise`${deps.nodeName(source)} ${answer.clause}`);
 }
 
 /** Whether a drain or the return after a standby is going to migrate the guest, or was until an earlier cancellation. */

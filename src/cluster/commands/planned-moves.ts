@@ -25,7 +25,6 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { AgentRegistry } from '#src/config/agent.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { noSuchService, serviceId } from '#src/config/services/no-service.ts';
-import { nodesWithout } from '#src/membership/peer-view.ts';
 import { canMoveExternally } from '#src/resources/migratable.ts';
 import { hostWarnings, type PlanContext, planMove, planStandby } from './move-plans.ts';
 import { beginRebalance, guestCount, type Rebalance } from './rebalance.ts';
@@ -48,7 +47,7 @@ const SHOWN = 5;
 const NOTHING = { moves: [], stays: [], warnings: [] };
 
 export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
-  const { clock, config, agents, membership, nodeName } = deps;
+  const { clock, config, agents, nodeName } = deps;
   let current: (Rebalance & { readonly command: string; readonly since: Millis }) | undefined;
   const forwarded = new Set<Condition>();
 
@@ -106,12 +105,7 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
     return { ...NOTHING, ...(isCurrent ? outcome : result('AGAIN', 'the membership changed; try again')) };
   }
 
-  /** An older node that takes over as the coordinator could restart a guest whose migration has failed. */
-  function clusterObjection(): string | undefined {
-    const old = nodesWithout('live-only-migration', config().nodes, membership());
-    if (old.length === 0) return deps.operations.current()[0]?.summary;
-    return `it requires a newer version of Picket on ${old.join(', ')}. Finish the upgrade first`;
-  }
+  const clusterObjection = (): string | undefined => deps.operations.current()[0]?.summary;
 
   function refusal(): CommandResult | undefined {
     const running =

@@ -59,7 +59,7 @@ export function createDaemonControl(deps: DaemonControlDeps): DaemonControl {
   });
 
   /**
-   * Resolves with the push result, or as soon as this node uses the new version. An older coordinator returns its
+   * Resolves with the push result, or as soon as this node uses the new version. The coordinator returns its
    * result only after the services have been updated.
    */
   async function decided(

@@ -24,8 +24,6 @@ export interface DiffInput {
   readonly ledger: Ledger;
   readonly agents: AgentRegistry;
   readonly clock: Clock;
-  /** See `restartObjections`. */
-  readonly outdated?: readonly string[];
 }
 
 export async function diffConfig({
@@ -34,7 +32,6 @@ export async function diffConfig({
   next,
   ledger,
   agents,
-  outdated,
   clock,
 }: DiffInput): Promise<ConfigDiff> {
   const from = { version: inUse.config.version, digest: inUse.digest };
@@ -56,7 +53,7 @@ export async function diffConfig({
       : [
           `config_version must be higher than the active version, ${from.version}; picket config apply increases it`,
         ]),
-    ...restartObjections(running, config, outdated),
+    ...restartObjections(running, config),
     ...plan.objections.map(({ text }) => text),
   ];
   return {

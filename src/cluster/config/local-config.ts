@@ -4,7 +4,6 @@
  * ledger records it as active.
  */
 import { HostError, type Millis, pause } from '#src/base/ports.ts';
-import { MASK } from '#src/base/secrets/secret-parts.ts';
 import type { ConfigVersions } from '#src/cluster/base/call-schemas.ts';
 import {
   type Configuration,
@@ -29,8 +28,6 @@ export interface LocalConfigDeps extends Pick<NodeContext, 'clock' | 'log'> {
   readonly ledger: () => Ledger;
   /** Whether this node is a member, so that versions can be applied. */
   readonly inView: () => boolean;
-  /** The nodes whose version of Picket rejects fast_failover. */
-  readonly outdated: (next: ClusterConfig) => readonly string[];
   /** Fetches the text with that digest from another member; undefined if no member has it. Never rejects. */
   readonly fetch: (digest: string) => Promise<string | undefined>;
   /** Returns the reasons why this host cannot use that version, one per line. Never rejects. */
@@ -210,13 +207,8 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
       const { version } = configuration.config;
       if (record !== undefined && version <= record.version)
         return [`${deps.nodeName}: config_version must be higher than the active version, ${record.version}`];
-      // A coordinator with an older version of Picket does not fill in masked values.
-      if (text.includes(MASK) && (await source.complete(text, '', current.text)).configuration?.text !== text)
-        return [
-          `${deps.nodeName}: masked values (${MASK}) would replace the real ones: put the real values in the file`,
-        ];
       const objections = [
-        ...restartObjections(running, configuration.config, deps.outdated(configuration.config)),
+        ...restartObjections(running, configuration.config),
         ...(await deps.hostObjections(configuration.config)),
       ];
       if (objections.length > 0) return objections.map((message) => `${deps.nodeName}: ${message}`);

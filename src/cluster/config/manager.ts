@@ -28,7 +28,6 @@ import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 import { findService } from '#src/config/services/find.ts';
 import { sameMember } from '#src/membership/epoch.ts';
 import { committedLedger, lostAmong } from '#src/membership/ledger.ts';
-import { nodesWithout } from '#src/membership/peer-view.ts';
 import type { Ledger, Member, View } from '#src/membership/types.ts';
 import { hostObjections } from '#src/resources/node/host-objections.ts';
 import { createResourceRunner } from '#src/resources/node/resource-runner.ts';
@@ -99,14 +98,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     | undefined;
   let isHalfUpgraded = false;
   let reduced: { readonly of: ClusterConfig; readonly config: ClusterConfig } | undefined;
-  const outdated = (next: ClusterConfig | undefined): readonly string[] =>
-    nodesWithout(
-      next?.bmcTimer === undefined ? 'fast-failover' : 'bmc-timer',
-      localConfig.config.nodes,
-      deps.membership(),
-    );
   const localConfig = createLocalConfig({
-    outdated,
     source,
     nodeName,
     ledger: () => committedLedger(deps.membership().agreement),
@@ -145,13 +137,14 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
   /** Returns whether the effective configuration has changed. */
   function followUpgrade(): boolean {
     const before = effective();
-    const { config } = localConfig;
+    isHalfUpgraded = localConfig.config.implied !== undefined && toUpgrade().length > 0;
+    return effective() !== before;
+  }
+
+  function toUpgrade(): readonly string[] {
     const membership = deps.membership();
     const { ledger } = membership.agreement;
-    isHalfUpgraded =
-      config.implied !== undefined &&
-      nodesToUpgrade({ self: self.id, config, ledger, peers: membership.peers() }).length > 0;
-    return effective() !== before;
+    return nodesToUpgrade({ self: self.id, config: localConfig.config, ledger, peers: membership.peers() });
   }
 
   /** Fetches a version's text from another member, starting with the coordinator, which is most likely to have it. */
@@ -260,6 +253,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
         retired: () => retiredServices(localConfig.config, ledger()),
         unmanaged: (service) => isUnmanaged(ledger(), service),
         lost: () => lostAmong(localConfig.config.nodes, ledger()).map(({ name }) => name),
+        nodesToUpgrade: toUpgrade,
         ask: deps.rpc().ask,
         shows: (node) => membership().peer(node)?.heartbeat?.configVersion,
         nodeName: (id) => nameOfNode(localConfig.config.nodes, id),
@@ -357,7 +351,6 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
         ledger: agreement.ledger,
         agents,
         clock,
-        outdated: outdated(next.configuration?.config),
       });
     },
     checkAll,

@@ -4,27 +4,14 @@
  * started with.
  */
 import { sameJson } from '#src/base/json.ts';
-import { upgradeFirst } from '#src/conditions/remedies.ts';
 import type { ClusterConfig, FenceMethod } from '#src/config/model.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
-/**
- * Returns the reasons why the version cannot be applied to running daemons, one per line, each with its remedy.
- * `outdated` names the nodes whose version of Picket rejects fast_failover or `<bmc_timer>`, whichever the version needs.
- */
-export function restartObjections(
-  running: ClusterConfig,
-  next: ClusterConfig,
-  outdated: readonly string[] = [],
-): readonly string[] {
+/** Returns the reasons why the version cannot be applied to running daemons, one per line, each with its remedy. */
+export function restartObjections(running: ClusterConfig, next: ClusterConfig): readonly string[] {
   if (running === next) return [];
   const objections: string[] = [];
-  const namesFastFailover = next.heartbeat.fastFailover && !next.implied?.includes('fast_failover');
-  const upgrade =
-    (namesFastFailover || next.bmcTimer !== undefined) && outdated.length > 0
-      ? `${upgradeFirst(outdated)}. Then `
-      : '';
-  const restart = `${upgrade}use picket config apply, which restarts the daemons one at a time`;
+  const restart = 'use picket config apply, which restarts the daemons one at a time';
   if (running.name !== next.name) {
     objections.push(
       'the cluster name changed: stop picket on all nodes, copy the file to each, and start picket again',

@@ -60,8 +60,6 @@ export interface CoordinatorDeps
   readonly reportMigrationProgress: (service: string, text: string) => void;
   readonly leaving: () => ReadonlySet<NodeId>;
   readonly toLeave: () => ReadonlySet<NodeId>;
-  /** See MovingDeps. */
-  readonly hasFixedStopTimeout?: (node: NodeId) => boolean;
   readonly shutdownDeadline: Pick<ShutdownDeadline, 'remaining' | 'isHalfOver'>;
   /** Nodes whose daemon is restarting or cannot write its ledger. No service starts while the cluster waits for them. */
   readonly held: () => readonly NodeId[];

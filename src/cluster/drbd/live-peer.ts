@@ -91,19 +91,17 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
     const why = whyUnhealthy(facts, self, undefined, lacksCarrier) ?? sign;
     if (why === undefined || !deps.mayYield() || !canTakeOver(facts, peer.id, self)) return undefined;
     const reply = await deps.ask(peer, 'cut-off', {});
-    // An earlier release cannot report a sign, so only the ledger counts for it.
-    if (reply instanceof Error) return reply.kind === 'too-old' ? { state: 'healthier', why } : silent(reply);
+    if (reply instanceof Error) return silent(reply);
     return reply.sign === undefined ? { state: 'healthier', why } : undefined;
   }
 
   async function request(peer: Member, resources: readonly string[]): Promise<(name: string) => PeerReply> {
     const reply = await deps.ask(peer, 'drbd-outdate', { resources });
-    if (reply instanceof Error && reply.kind !== 'too-old') return () => silent(reply);
-    const copies = reply instanceof Error ? {} : reply.copies;
+    if (reply instanceof Error) return () => silent(reply);
+    const { copies } = reply;
     return (name) => {
       const found = Object.hasOwn(copies, name) ? copies[name] : undefined;
-      if (found === undefined)
-        return { state: 'refused', why: 'runs a release that cannot outdate its copy on request' };
+      if (found === undefined) return { state: 'refused', why: 'has not reported the state of its copy' };
       if (found.state !== 'detached')
         return { state: found.state, why: found.why, isStalled: found.isStalled };
       return { state: deps.isConfigured(name) ? 'outdated' : 'refused', why: found.why };

@@ -17,7 +17,6 @@ import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import { awaitsFence } from '#src/cluster/ledger/records.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { minimumOffTime } from './off-times.ts';
 
 /** `refresh` also waits briefly until the results are in the ledger. */
 export interface DeviceMonitor extends DeviceWatch, Omit<Monitor, keyof DeviceWatch> {
@@ -50,7 +49,7 @@ export function createDeviceMonitor(deps: NodeContext & { readonly catalog: Agen
     key: devicesKey(self),
     fact() {
       const faults = devices.faults();
-      const slowMs = Math.max(devices.slowMs(), minimumOffTime(config(), ledger()));
+      const slowMs = devices.slowMs();
       return faults && devicesRecord(faults, slowMs, devices.latencies());
     },
     isStored: ({ faults, slowMs = 0, latencies = [] }) =>

@@ -15,15 +15,6 @@ export function offTime({ nodes }: ClusterConfig, ledger: Ledger): Millis {
   return Math.max(ASSUMED_OFF_MS, ...seen);
 }
 
-/**
- * The minimum that a node must publish as its `slowMs`, or 0 if none is needed. Earlier releases use a shorter time once
- * both nodes have been fenced, but never less than a published one.
- */
-export function minimumOffTime({ nodes }: ClusterConfig, ledger: Ledger): Millis {
-  const mayShorten = nodes.length === 2 && nodes.every(({ id }) => measuredTimes(ledger, id).length > 0);
-  return mayShorten ? ASSUMED_OFF_MS : 0;
-}
-
 /** The first release did not record `offMs`. */
 function measuredTimes(ledger: Ledger, id: NodeId): readonly Millis[] {
   return fenceRecords(ledger).flatMap(({ record: { node, state, alreadyOff, agentMs, offMs = 0 } }) =>

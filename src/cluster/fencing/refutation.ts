@@ -15,7 +15,6 @@ import { isSharedDrbd } from '#src/config/resources/shared-storage.ts';
 import { sameIncarnation, sameMember } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { heardAs, isHeard } from '#src/membership/peer-machine.ts';
-import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Ledger, Member, NodeId } from '#src/membership/types.ts';
 import type { Echo, Heartbeat } from '#src/wire/types.ts';
 import { currentFence } from './being-fenced.ts';
@@ -74,7 +73,7 @@ export function createRefutation(deps: RefutationDeps): Refutation {
    */
   function reliesOnNotice(peer: NodeId): boolean {
     if (hasOnePeer()) return true;
-    if (!hasAbility(membership().peer(peer), 'contains-itself')) return false;
+    if (membership().peer(peer)?.heartbeat === undefined) return false;
     const others = config().nodes.flatMap(({ id }) => (id === self.id || id === peer ? [] : id));
     const withProof = others.filter((id) => nodeRecord(ledger(), id).standing === 'member');
     // The other voter cannot have stored a departure of this node if it was lost from a common view, and nothing relayed it.

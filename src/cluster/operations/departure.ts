@@ -14,7 +14,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import { isExcluded } from '#src/membership/excluded.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard, MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
-import { hasAbility, type PeerView } from '#src/membership/peer-view.ts';
+import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { dependentsOf, stopWaves } from '#src/resources/rules/dependents.ts';
@@ -258,9 +258,6 @@ export function createDeparture(deps: DepartureDeps): Departure {
     const targets = leavers();
     const { ledger, activeView } = deps.membership().agreement;
     if (targets.size === 0 || activeView === undefined) return;
-    // An older coordinator would treat the abort as a failure, and restart a guest with migrate="fallback".
-    const { proposer } = activeView.epoch;
-    if (proposer !== deps.self && !hasAbility(deps.membership().peer(proposer), 'shutdown')) return;
     for (const { id } of deps.config().services)
       if (targets.has(serviceEntry(ledger, id)?.migration?.to ?? 0)) deps.local.breakOff(id);
   }
@@ -337,20 +334,17 @@ export function createDeparture(deps: DepartureDeps): Departure {
   }
 
   async function takeDisksDown(): Promise<void> {
-    // An older peer could not start a service on a device that is Secondary there, as long as this host is powered on.
-    const isAccepted = remainingPeers().every((peer) => hasAbility(peer, 'accepts-disks-down'));
     const { prerequisites } = deps.local;
-    isTakingDown = isAccepted || guardsDisks() || deps.isShuttingDown();
+    isTakingDown = true;
     // A peer that is starting this node's former services promotes their devices fastest while they are connected.
     if (hasDiskPeers()) await pause(deps.clock, settling());
-    if (isTakingDown) await prerequisites.takeDown();
+    await prerequisites.takeDown();
     const up = prerequisites.known('drbd').filter(({ mayBeUp }) => mayBeUp);
     const except = [...new Set(up.map(({ resource }) => resource.attributes['resource'] ?? resource.name))];
-    if (isTakingDown && except.length <= MAX_DISKS_UP) disksDown = { except };
+    if (except.length <= MAX_DISKS_UP) disksDown = { except };
     if (except.length === 0) return;
-    const reason = isTakingDown ? 'a device is in use' : 'a peer runs an earlier release';
     deps.log.warn(
-      { reason, resources: except },
+      { reason: 'a device is in use', resources: except },
       'DRBD is still up, so the peer depends on this host; run drbdadm down all before you cut its power',
     );
   }

@@ -43,7 +43,7 @@ const VERIFY_MS: Millis = 1_000;
 export function createOperationTracker(deps: NodeContext & { readonly node: NodeDeps }): OperationTracker {
   const { clock, membership } = deps;
   const { self, incarnation, ports } = deps.node;
-  /** Every member detects the end itself, because a coordinator of an older version cannot remove the record. */
+  /** Every member detects the end itself, because the removal of the record may fail. */
   let ended: OperationRecord | undefined;
   let timer: Cancel | undefined;
   let stopped = false;
@@ -69,8 +69,8 @@ export function createOperationTracker(deps: NodeContext & { readonly node: Node
     const record = recorded();
     if (record === undefined) return true;
     const reply = await deps.rpc().ask(record.node, 'operation-running', record);
-    if (reply instanceof Error && reply.kind !== 'too-old') return false;
-    if (reply instanceof Error || !reply.isRunning) await end(record);
+    if (reply instanceof Error) return false;
+    if (!reply.isRunning) await end(record);
     return true;
   }
 
@@ -108,10 +108,7 @@ export function createOperationTracker(deps: NodeContext & { readonly node: Node
     const record = { ...client, node: self.id, boot: incarnation.boot, since: clock.wall() };
     const { code, message } = await submit({ record, hasEnded: false });
     if (code === 'FAIL') return refuse(message);
-    // A coordinator of an older version returns INVAL. The operation then runs without a record.
-    return code === 'SUCCESS' || code === 'INVAL'
-      ? undefined
-      : step('waiting', 'waiting for the coordinator');
+    return code === 'SUCCESS' ? undefined : step('waiting', 'waiting for the coordinator');
   }
 
   function follow(): void {

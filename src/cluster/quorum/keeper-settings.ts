@@ -2,9 +2,7 @@
 import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { fencedBoot } from '#src/cluster/fencing/withheld-echoes.ts';
-import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Votes } from '#src/membership/quorum.ts';
-import type { NodeId } from '#src/membership/types.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { type Voter, witnessKeys } from '#src/wire/witness-keys.ts';
 import type { KeeperKeys, KeeperSettings } from './lease-keeper.ts';
@@ -46,16 +44,11 @@ export function keeperSettings(
   };
 }
 
-function routesOf({ self, config, membership, isUpgraded }: KeeperFacts): KeeperSettings['routes'] {
+function routesOf({ self, config, isUpgraded }: KeeperFacts): KeeperSettings['routes'] {
   const { nodes, quorum } = config();
   const own = nodes.find(({ id }) => id === self)?.addresses ?? [];
-  // An older daemon would report the requests as datagrams with a wrong key.
-  const mayGrant = (id: NodeId): boolean => {
-    const peer = membership().peer(id);
-    return id !== self && (peer?.heartbeat === undefined || hasAbility(peer, 'grants-leases'));
-  };
   const toPeers = nodes
-    .filter(({ id }) => mayGrant(id))
+    .filter(({ id }) => id !== self)
     .flatMap(({ addresses }) =>
       addresses.flatMap(({ ip, port }, link) => {
         const toDaemon = { from: own[link]?.ip ?? '', to: { host: ip, port }, isPeer: true };

@@ -17,7 +17,7 @@ import { pairOf, partnerOf } from '#src/config/membership/pair.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
-import { hasAbility, type PeerView } from '#src/membership/peer-view.ts';
+import type { PeerView } from '#src/membership/peer-view.ts';
 import { hasMajority, judgeQuorum } from '#src/membership/quorum.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
 import { isRenewal, neutralRole, roleAlone, roleTogether, type TogetherFacts } from './role-rules.ts';
@@ -102,14 +102,12 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
     if (seen === undefined || lastContact() > (MISSED_KEEPALIVES + 1) * config().heartbeat.keepalive) return;
     if (view.members.some((member) => nodeRecord(agreement.ledger, member.id).standing === 'left')) return;
     const current = witnessRole(agreement.ledger);
-    const isAccepted = isOptional && hasAbility(seen, 'optional-witness');
     const wanted = withPair(
       roleTogether({
         epoch: view.epoch,
         boots,
-        isOptional: isAccepted,
-        isWaivable:
-          hasAbility(seen, 'allows-waiver') && (deps.allowsWaiver?.() ?? isWaivable(agreement.ledger)),
+        isOptional,
+        isWaivable: deps.allowsWaiver?.() ?? isWaivable(agreement.ledger),
         witness: witnessState(seen),
         remaining,
       }),
@@ -204,7 +202,7 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
         peer !== undefined &&
         voters.length > 1 &&
         voters.some(({ id }) => id === leaver) &&
-        hasAbility(deps.membership().peer(peer.id), 'hands-over');
+        deps.membership().peer(peer.id)?.heartbeat !== undefined;
       const other = voters.find(({ id }) => id !== leaver);
       remaining = isPossible ? other?.incarnation.boot : undefined;
       // The latest record differs from the committed one while the independence is being withdrawn.

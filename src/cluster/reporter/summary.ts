@@ -22,7 +22,7 @@ import { newEntry } from '#src/resources/rules/service-record.ts';
 import { stateShown } from '#src/resources/rules/stored-entry.ts';
 import { yieldedTo } from '#src/resources/rules/yielding.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { BUNDLED_COMMIT, UNANNOUNCED_VERSION } from '#src/wire/version.ts';
+import { BUNDLED_COMMIT } from '#src/wire/version.ts';
 import { directiveFields, directiveReason, standbyField } from './directive-fields.ts';
 import { failedFences } from './failed-fences.ts';
 import { withLastKnown } from './last-known.ts';
@@ -148,7 +148,7 @@ export function nodeFields(
     local: id === self,
     standing,
     peer: id === self ? 'self' : (peer?.state ?? 'unknown'),
-    ...(build && { version: build.version ?? UNANNOUNCED_VERSION }),
+    ...(build?.version ? { version: build.version } : {}),
     ...(build?.commit ? { commit: build.commit } : {}),
     since: since === 0 ? now : since,
     why,

@@ -56,7 +56,7 @@ export interface ShutdownRules {
 export interface ServiceControllerDeps
   extends NodeFacts,
     MemoryFacts,
-    Pick<MovingDeps, 'evacuationReason' | 'hasFixedStopTimeout'>,
+    Pick<MovingDeps, 'evacuationReason'>,
     Pick<NodeContext, 'clock' | 'log' | 'config'> {
   readonly ledger: Ledger;
   readonly submit: Submit;

@@ -20,7 +20,6 @@ import { powerOnWith } from '#src/fencing/one-round.ts';
 import { showEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
-import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 import type { Merged } from './merge.ts';
 import type { NodeParts } from './parts.ts';
@@ -106,7 +105,6 @@ export function coordinate(
     knowsPast: () => agreement.knowsPast,
     leaving: () => parts.departure.leavers(),
     toLeave: () => parts.departure.wouldLeave(),
-    hasFixedStopTimeout: (id) => id !== self && !hasAbility(membership.peer(id), 'extends-stop-timeout'),
     shutdownDeadline: parts.shutdown.deadline,
     held: () => heldNodes(config(), self, membership),
     storageAwaitsFence: () => parts.drbd.waits().length > 0 || parts.lockspaces.awaitsFence(),

@@ -37,7 +37,7 @@ const MISCONFIGURED_MS: Millis = 90 * 60_000;
 export function createBackupTracker(deps: PartContext): Part<'backups'> {
   const { self, boot, clock, nodeName, state: core } = deps;
   const { alive } = deps.ports.commands;
-  /** By activity. A failure is kept until it is stored, which a coordinator of an older version never does. */
+  /** By activity. A failure is kept until it is stored. */
   const polled = new Map<string, { readonly percent?: number | undefined; readonly failure?: Failure }>();
   const emitChanges = followRecords(deps, isBackupKey, (key, before, after) =>
     backupEvents(before.get(key), after.get(key), nodeName),
@@ -102,9 +102,8 @@ export function createBackupTracker(deps: PartContext): Part<'backups'> {
     const node = nodeName(activity.run.node);
     const reply = await deps.rpc().ask(activity.run.node, 'backup-running', activity);
     const fail = (error: string) => polled.set(keyOf(activity), { failure: { at: clock.wall(), error } });
-    if (reply instanceof Error) {
-      if (reply.kind === 'too-old') fail(`${node} was downgraded during the backup`);
-    } else if (!reply.isRunning) fail(`the command on ${node} exited without a recorded result`);
+    if (reply instanceof Error) return;
+    if (!reply.isRunning) fail(`the command on ${node} exited without a recorded result`);
     else if (activity.run.node !== self) polled.set(keyOf(activity), reply);
   }
 

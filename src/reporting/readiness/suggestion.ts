@@ -2,7 +2,6 @@
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { nodesWithout } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { PartContext } from '../part.ts';
 import { planRebalance } from './rebalance-plan.ts';
@@ -27,7 +26,6 @@ export function createSuggestion(context: PartContext): () => StatusDocument['re
     const { config, view, ledger } = state;
     const owner = view === undefined || view.members.length < 2 ? undefined : soleOwner();
     if (view === undefined || owner === undefined || state.operations.length > 0) return undefined;
-    if (nodesWithout('live-only-migration', config.nodes, context).length > 0) return undefined;
     const key = [ledger, view, config, Math.floor(clock.now() / REUSE_MS)];
     if (cached === undefined || cached.key.some((part, index) => part !== key[index])) {
       const { moves } = planRebalance(context, view, new Map());

@@ -16,7 +16,6 @@ import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import { isWebKey } from '#src/cluster/ledger/reporting-keys.ts';
-import { listed } from '#src/conditions/format.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { Part, PartContext } from '../part.ts';
 import { followRecords } from '../record-events.ts';
@@ -102,15 +101,6 @@ export function createWebLinks(deps: PartContext): Part<'web'> {
     return { ...done, revoked, ...(message !== done.message && { warning: message }) };
   }
 
-  /** Such a member would not accept a link, and could not revoke it after becoming the coordinator. */
-  async function olderMembers(): Promise<readonly string[]> {
-    const older = members().map(async (id) => {
-      const reply = await deps.rpc().ask(id, 'web-supported', {});
-      return reply instanceof Error && reply.kind === 'too-old' ? [nodeName(id)] : [];
-    });
-    return (await Promise.all(older)).flat();
-  }
-
   const methods: Part<'web'>['methods'] = {
     async list() {
       observe();
@@ -124,19 +114,12 @@ export function createWebLinks(deps: PartContext): Part<'web'> {
     },
     async issue(request) {
       if (!state.mayAct) return result('QUORUM', `${nodeName(self)} has no quorum`);
-      const older = await olderMembers();
-      if (older.length > 0) return result('FAIL', `Picket is not upgraded yet on ${listed(older)}`);
       const link = { ...request, node: nodeName(self), issued: clock.wall() };
       return state.isCoordinator ? store(link) : deps.rpc().forward('web-issue', link);
     },
     async revoke(given) {
       const request = { ...given, from: nodeName(self) };
-      if (state.isCoordinator) return revoke(request);
-      const reply = await deps.rpc().forward('web-revoke', request);
-      if (reply.code !== 'INVAL') return reply;
-      return selected(deps.ledger(), request).length === 0
-        ? result('SUCCESS', 'the cluster has no such link')
-        : result('FAIL', 'the coordinator runs an older version of Picket; upgrade it, and try again');
+      return state.isCoordinator ? revoke(request) : deps.rpc().forward('web-revoke', request);
     },
     record(activity) {
       // The other members report the event too, so that it outlasts this node.

@@ -1,8 +1,7 @@
 /** `picket rebalance` on simulated clusters, whose safety rules are checked at every step. */
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import { confirmedMoves, type MovePlan } from '#src/api/types/move-plans.ts';
-import { Membership } from '#src/membership/membership.ts';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { movePlanText } from '#src/views/plans.ts';
@@ -190,26 +189,5 @@ test('nothing is suggested or moved during a lock or a standby', async () => {
   await asked(world, daemon?.restrict({ verb: 'unlock' }));
   expect(statusOf(world, 1).rebalance).toBeUndefined();
   expect((await asked(world, execute(world, plan))).message).toContain('standby');
-  expect(places(world)).toBe('1 1');
-});
-
-test('a cluster with an earlier release is not rebalanced', async ({ onTestFinished }) => {
-  const world = await lopsided({ services: [second('a'), second('b')] });
-  const plan = await planOf(world);
-  const { peer } = Membership.prototype;
-  const older = vi.spyOn(Membership.prototype, 'peer').mockImplementation(function (this: Membership, id) {
-    const found = peer.call(this, id);
-    const abilities = found?.heartbeat?.abilities?.filter((one) => one !== 'live-only-migration') ?? [];
-    return found?.heartbeat === undefined
-      ? found
-      : { ...found, heartbeat: { ...found.heartbeat, abilities } };
-  });
-  onTestFinished(() => older.mockRestore());
-  const all = vi.spyOn(Membership.prototype, 'peers').mockImplementation(function (this: Membership) {
-    return [1, 2].flatMap((id) => this.peer(id) ?? []);
-  });
-  onTestFinished(() => all.mockRestore());
-  expect(statusOf(world, 2).rebalance).toBeUndefined();
-  expect((await asked(world, execute(world, plan))).message).toContain('Finish the upgrade first');
   expect(places(world)).toBe('1 1');
 });

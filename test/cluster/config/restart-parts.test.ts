@@ -2,10 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { atStart, restartObjections, withRunning } from '#src/cluster/config/restart-parts.ts';
 import type { ClusterConfig, FenceDevice } from '#src/config/model.ts';
-import { nodesWithout, type PeerView } from '#src/membership/peer-view.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
-import { OWN_ABILITIES } from '#src/wire/abilities.ts';
-import type { Ability } from '#src/wire/types.ts';
 
 const OLD = clusterConfig({ nodes: 2, services: [{ name: 'web' }] });
 
@@ -88,24 +85,4 @@ describe('a daemon that starts with a newer file', () => {
   test('fences with the active devices if an incomplete file lacks one', () => {
     expect(atStart(committed, { ...withDevices(one), version: 2 })).toEqual(committed);
   });
-});
-
-test('a node that would reject fast_failover must be upgraded before the restart', () => {
-  const fast: ClusterConfig = { ...OLD, heartbeat: { ...OLD.heartbeat, fastFailover: true } };
-  const slow: ClusterConfig = { ...OLD, heartbeat: { ...OLD.heartbeat, deadtime: 1 } };
-  const outdatedWith = (abilities: readonly Ability[]): readonly string[] =>
-    nodesWithout('fast-failover', OLD.nodes, {
-      peer: (id) => (id === 2 ? ({ heartbeat: { abilities } } as PeerView) : undefined),
-    });
-  const outdated = outdatedWith(['controls-guests']);
-  expect(restartObjections(OLD, fast, outdated)).toEqual([
-    expect.stringMatching(
-      /^<heartbeat> changed: first upgrade Picket on node2, .* Then use picket config apply/,
-    ),
-  ]);
-  expect(restartObjections(OLD, { ...OLD, bmcTimer: { device: '/dev/ipmi0' } }, outdated)).toEqual([
-    expect.stringMatching(/^<bmc_timer> changed: first upgrade Picket/),
-  ]);
-  expect(restartObjections(OLD, slow, outdated).join()).not.toContain('upgrade');
-  expect(restartObjections(OLD, fast, outdatedWith(OWN_ABILITIES)).join()).not.toContain('upgrade');
 });

@@ -1,6 +1,5 @@
 /** The fencing priorities and delays of two nodes, computed from the ledger that both have. */
 import { describe, expect, test } from 'vitest';
-import { minimumOffTime } from '#src/cluster/fencing/off-times.ts';
 import {
   type LossTimes,
   paceOf,
@@ -114,13 +113,6 @@ describe('the assumed power-off time', () => {
       5_000,
     ],
   ])('%s', (_, fences, offMs) => expect(seen(fences).offMs).toBe(offMs));
-
-  test('is published as soon as an earlier release on the peer could shorten it', () => {
-    const measured = (node: number) => [node, { offMs: 300, wasOn: true }] as const;
-    expect(minimumOffTime(config, history([measured(1), measured(1)]))).toBe(0);
-    expect(minimumOffTime(config, history([measured(1), measured(2)]))).toBe(5_000);
-    expect(minimumOffTime(config, history([measured(1), [2, { ended: 1_700 }]]))).toBe(5_000);
-  });
 
   test('is at least the power_wait of the built-in agent', () => {
     const bmc = {

@@ -86,15 +86,7 @@ test('if the witness fails after the first restart, the client is asked to start
 test.each([
   [2, 3],
   [3, 2],
-])('a change from %i to %i nodes needs the witness only if a member runs 0.2.0', (from, to) => {
-  const objection = (outdated: readonly number[]) =>
-    nodeChangeObjection(
-      clusterConfig(witnessed(from)),
-      clusterConfig(witnessed(to)),
-      [1, 2, 3],
-      false,
-      outdated,
-    );
-  expect(objection([])).toBeUndefined();
-  expect(objection([2])).toMatch(/2 of 4 votes.*start picket-witness/);
+])('a change from %i to %i nodes does not need the witness', (from, to) => {
+  const [before, after] = [clusterConfig(witnessed(from)), clusterConfig(witnessed(to))];
+  expect(nodeChangeObjection(before, after, [1, 2, 3], false)).toBeUndefined();
 });

@@ -4,7 +4,6 @@ import { readFileSync } from 'node:fs';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { ShutdownCommand } from '#src/api/types/shutdown.ts';
 import { palette } from '#src/apps/cli/shared/terminal.ts';
-import { Membership } from '#src/membership/membership.ts';
 import { change, simAgent } from '#src/sim/services.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
@@ -349,23 +348,6 @@ test('aborts a rolling reboot, which does not resume after the next start', asyn
   await world.run(120_000);
   expect(places(world)).toEqual(before);
   expect(world.hosts.map(({ losses }) => losses)).toEqual([1, 1]);
-});
-
-test('refuses while a member runs an older version', async () => {
-  const world = await displaced();
-  const { peer } = Membership.prototype;
-  vi.spyOn(Membership.prototype, 'peer').mockImplementation(function (this: Membership, id) {
-    const found = peer.call(this, id);
-    return found?.heartbeat === undefined
-      ? found
-      : { ...found, heartbeat: { ...found.heartbeat, abilities: [] } };
-  });
-  expect(await shutDown(world, 1)).toMatchObject({
-    code: 'INVAL',
-    message: expect.stringContaining('version on node2'),
-  });
-  await world.run(10_000);
-  expect(places(world)).toEqual(DISPLACED);
 });
 
 test('a guest stops on its leaving node if the target of its migration leaves too', async () => {

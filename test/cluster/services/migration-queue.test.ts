@@ -1,7 +1,6 @@
 /** Guests take turns to migrate, and no limit ends a drain while they do. */
 import { afterEach, expect, test, vi } from 'vitest';
 import type { RestrictCommand } from '#src/api/types/commands.ts';
-import { Membership } from '#src/membership/membership.ts';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, prefers, runningCluster, serviceOn, statusOf } from '#test/cluster/support/cluster.ts';
@@ -61,21 +60,6 @@ test('a host that shuts down stops no guest that waits for its turn', async () =
   const world = await slowGuests({ maxParallel: 1 });
   void world.host(1).leave();
   expect(await mostUntil(world, AWAY)).toBe(1);
-});
-
-test('a host with an earlier release, which cannot extend its stop timeout, starts all migrations', async () => {
-  const world = await slowGuests({ domains: [prefers('first', 2, 1)] });
-  const { peer } = Membership.prototype;
-  vi.spyOn(Membership.prototype, 'peer').mockImplementation(function (this: Membership, id) {
-    const found = peer.call(this, id);
-    const abilities = found?.heartbeat?.abilities?.filter((one) => one !== 'extends-stop-timeout') ?? [];
-    return found?.heartbeat === undefined
-      ? found
-      : { ...found, heartbeat: { ...found.heartbeat, abilities } };
-  });
-  await world.until('all guests run on node 2', () => places(world) === AWAY);
-  void world.host(2).leave();
-  await world.until('all migrations have begun', () => migrating(world) === NAMES.length, 5_000);
 });
 
 test('a service that cannot migrate does not wait for the guests', async () => {

@@ -4,10 +4,8 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { StatusDocument } from '#src/api/types/status.ts';
 import { heldComment } from '#src/config/edit/held-guests.ts';
 import { Agreement } from '#src/membership/agreement.ts';
-import { Membership } from '#src/membership/membership.ts';
 import { problemsOf } from '#src/reporting/alerts/problems.ts';
 import { statusMetrics } from '#src/reporting/metrics/status-metrics.ts';
-import type { Runner } from '#src/reporting/runner.ts';
 import { BACKUP_PROGRAM } from '#src/sim/backups.ts';
 import { configText } from '#src/sim/daemon-run.ts';
 import type { World } from '#src/sim/world-type.ts';
@@ -293,39 +291,4 @@ test('no credential or control character of the target reaches the status or the
   const shown = JSON.stringify([statusOf(world, 1), eventsOf(world, 1)]);
   expect(shown).toContain('restic:rest:https://backup.example:8000/vms');
   expect(shown).not.toMatch(/s3cr3t|alice|\\u001b|\\n/);
-});
-
-/** The node then lacks the calls and the tracker, like one that runs an earlier release. */
-function downgrade(world: World, node: number): void {
-  const { request } = Membership.prototype;
-  vi.spyOn(Membership.prototype, 'request').mockImplementation(function (this: Membership, to, body, ms) {
-    const isNew = to.id === node && body.type === 'forward' && body.command.startsWith('backup');
-    return request.call(this, to, isNew ? { ...body, command: 'unknown' } : body, ms);
-  });
-  vi.spyOn(world.host(node).daemon?.reporter as Runner, 'notify').mockImplementation(() => {});
-}
-
-test('a killed command is not shown as running although an older coordinator cannot record its end', async () => {
-  const world = await cluster(3);
-  const run = command(world, 2);
-  await run.claim();
-  await run.report({ guest: 'web', state: 'running' });
-  downgrade(world, 1);
-  run.kill();
-  await world.run(5_000);
-  expect([backupOf(world, 2)?.running, backupOf(world, 3)?.running]).toEqual([null, null]);
-  expect(codesOf(world, 2)).toEqual(['backup.failed']);
-  const { calls } = vi.mocked(Membership.prototype.request).mock;
-  const sent = () => calls.filter(([, body]) => body.type === 'forward').length;
-  const before = sent();
-  await world.run(10_000);
-  expect(sent()).toBe(before);
-});
-
-test('the backup of a node that was downgraded does not stay running', async () => {
-  const world = await cluster();
-  await command(world, 2).report({ guest: 'web', state: 'running' });
-  downgrade(world, 2);
-  await world.run(5_000);
-  expect(backupOf(world, 1)).toMatchObject({ running: null, lastFailure: { node: 'node2' } });
 });

@@ -6,13 +6,10 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { HostError, type Program } from '#src/base/ports.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
-import { errorCode } from '#src/host/host-error.ts';
 import { commandFile } from '#src/host/installation.ts';
 import { asRoot, logIn, loginsTo, SSH_FAILED } from '../setup/login.ts';
 import { CliError } from '../shared/run.ts';
 
-/** The exit code of version 0.2.0, which has no workers. */
-const USAGE_ERROR = '2';
 /** As in picket-backup.service, the guests take priority. */
 const BACKGROUND = ['nice', 'ionice', '-t', '-n7', 'choom', '-n800', '--'];
 
@@ -28,7 +25,7 @@ export function connectTo(
   return startOn(node, status, [picket, 'backup-helper'], avoidedLink, connect);
 }
 
-/** Resolves with undefined if another node has no workers or lacks this schedule. `socket` is that of the local daemon. */
+/** Resolves with undefined if another node lacks this schedule. `socket` is that of the local daemon. */
 export function openWorker(
   node: NodeConfig,
   status: StatusDocument,
@@ -44,8 +41,6 @@ export function openWorker(
     let isOpen = false;
     try {
       isOpen = await worker.call('open', isLocal ? settings : shared);
-    } catch (error) {
-      if (errorCode(error) !== USAGE_ERROR) throw error;
     } finally {
       if (!isOpen) worker.close();
     }

@@ -1,7 +1,6 @@
 /** `picket guest list|add` and `picket doctor GUEST`: the guests on all nodes, and where they can run. */
 import type { Command } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
-import { ControlError } from '#src/api/client-error.ts';
 import type { GuestReport } from '#src/api/types/guest-checks.ts';
 import type { GuestsResult } from '#src/api/types/guest-results.ts';
 import { oneLine } from '#src/base/safe-text.ts';
@@ -144,11 +143,8 @@ export function declareGuest(program: Command, end: End): void {
 }
 
 async function list(client: ControlClient, { json }: { readonly json?: boolean }): Promise<number> {
-  // Only the JSON shows whether a guest can migrate. An older daemon rejects the option.
-  const found = await client.guests.look([], json === true).catch((error: unknown) => {
-    if (error instanceof ControlError && error.problem?.['status'] === 400) return client.guests.look([]);
-    throw error;
-  });
+  // Only the JSON shows whether a guest can migrate.
+  const found = await client.guests.look([], json === true);
   if (json === true) print(JSON.stringify(found));
   else {
     for (const { node, problem } of found.nodes)

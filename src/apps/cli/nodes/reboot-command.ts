@@ -2,7 +2,7 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import { isForcedOff } from '#src/api/forced-off.ts';
-import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { parseDuration } from '#src/base/duration.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
@@ -66,9 +66,11 @@ export async function rebootCommand(
   } as const;
 
   const work = async (): Promise<RebootReport> => {
-    const result = await (timeout === undefined
-      ? sendWithDefault(client, request)
-      : client.restrict(request));
+    // The API's default timeout is shorter than this command's, so the request needs both a timeout and a flag.
+    const result = await client.restrict({
+      ...request,
+      ...(timeout === undefined && { excludeMigrations: true }),
+    });
     if (result.code !== 'SUCCESS' || !wait) return { ...result, services: [] };
     progress(result.message);
     const context = { before, node, had, left: () => deadline - clock.now() };
@@ -87,15 +89,6 @@ export async function rebootCommand(
   const code = report(done, node, 'reboot', json);
   if (!json) for (const line of places(done.services, node)) print(line);
   return code;
-}
-
-/** The API's default timeout is shorter than this command's, so the request needs both a timeout and a flag. */
-function sendWithDefault(client: ControlClient, request: RestrictCommand): Promise<CommandResult> {
-  return client.restrict({ ...request, excludeMigrations: true }).catch((error: unknown) => {
-    // An earlier release refuses the flag before it does anything.
-    if (error instanceof ControlError && error.problem?.['status'] === 400) return client.restrict(request);
-    throw error;
-  });
 }
 
 export function timeoutOf({ timeout }: { readonly timeout?: string | undefined }): Millis {

@@ -40,7 +40,6 @@ export async function notifyAddCommand(
     const attributes = await gatherTarget(given, options, taken, ports);
     const { name, edited, verb } = await planTarget(standing, attributes, options.name);
     if (edited === undefined) return testAgain(standing, name, options);
-    if (standing.client !== undefined && verb === 'added') await requireSupport(client, name);
     if (!(await isAgreed(edited, options, ports))) return 0;
     const why = `alert ${name} was ${verb}`;
     if (options.json === true && standing.client !== undefined) return addWithJson(client, edited, name, why);
@@ -110,16 +109,6 @@ async function textWithSecrets({ client, text }: Standing): Promise<string> {
     printError('Warning: only root can detect whether a URL is already a target');
     return text;
   });
-}
-
-/** An earlier release would only report an unknown element. The test sends nothing, because no target has the name yet. */
-async function requireSupport(client: ControlClient, name: string): Promise<void> {
-  const { nodes } = await client.notifyTest({ name });
-  const old = nodes.find(({ absence }) => absence === 'too-old');
-  if (old !== undefined)
-    throw new CliError(
-      `${old.node} runs a version of Picket without alerts. Upgrade all nodes, and then repeat the command`,
-    );
 }
 
 /** Prints the results of the change and of the test as one document. */

@@ -28,15 +28,13 @@ export async function withOperation<T>(
   const { pid } = process;
   const startTicks = readProcess(pid)?.startTicks ?? 0;
   const operation = { kind, command: `picket ${command}`.slice(0, 200), who: user(), pid, startTicks };
-  const isSupported = (await client.status()).operations !== undefined;
   async function enter(dryRun = false): Promise<void> {
-    if (!isSupported) return;
     const result = await runSteps(client, options, () => client.operations.begin({ ...operation, dryRun }));
     if (result.state === 'refused') throw new CliError(refusalText(result));
   }
   try {
     return await whenInterrupted('To finish the change, run the same command again', () =>
-      work({ fields: isSupported ? { operation } : {}, enter }),
+      work({ fields: { operation }, enter }),
     );
   } finally {
     // If this fails, the daemons detect the exit of this process.

@@ -31,7 +31,7 @@ export async function moveCommand(
 
 /** Selects a migration for a guest and a relocation for any other service. It never stops a guest. Throws CliError. */
 export function moveOf(
-  { services, view, conditions }: StatusDocument,
+  { services, view }: StatusDocument,
   name: string,
   node: string | undefined,
 ): ServiceCommand {
@@ -39,17 +39,11 @@ export function moveOf(
   const [found] = ids.flatMap((id) => services.filter((service) => service.id === id));
   const service = found?.id ?? ids[0] ?? name;
   const verb = found?.hasGuest || service.startsWith('vm:') ? 'migrate' : 'relocate';
-  // An old daemon reports neither `conditions` nor `hasGuest`. The service may then contain a guest, which a
-  // relocation would shut down.
-  if (verb === 'relocate' && found !== undefined && conditions === undefined)
-    throw new CliError(
-      `the running picketd is too old to report whether ${service} contains a guest. Use picket migrate for a guest, or picket relocate`,
-    );
   if (node !== undefined) return { verb, service, node };
   if (verb === 'relocate' || found === undefined) return { verb, service };
   const [target, ...others] = (view?.members ?? []).filter((member) => member !== found.owner);
   if (target === undefined) throw new CliError(`cannot move ${service}: no other node is online`);
-  // The only possible target is named, because an older coordinator cannot choose one.
+  // The only possible target is named, so that a refusal is about that node.
   return { verb, service, ...(others.length === 0 && { node: target }) };
 }
 

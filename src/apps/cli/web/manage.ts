@@ -1,5 +1,5 @@
 /** `picket web --list` and `--revoke`. They combine the cluster's links from picketd with picket-web's local links. */
-import { createControlClient, TOO_OLD } from '#src/api/client.ts';
+import { createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { RevokeLinks, RevokeResult } from '#src/api/types/web-links.ts';
 import { localLinks, revokeLinks, webPlaces } from '#src/api/web-links.ts';
@@ -11,14 +11,13 @@ import { columns } from '#src/views/columns.ts';
 import { CliError } from '../shared/run.ts';
 import { print, printError, width } from '../shared/terminal.ts';
 
-/** A daemon of an older version has no links. Any other failure is returned. */
-function unlessOlder(error: unknown): ControlError | undefined {
+function asValue(error: unknown): ControlError {
   if (!(error instanceof ControlError)) throw error;
-  return error.message === TOO_OLD ? undefined : error;
+  return error;
 }
 
 export async function listCommand(picketd: string, json: boolean): Promise<number> {
-  const shared = await createControlClient(picketd).webLinks.list().catch(unlessOlder);
+  const shared = await createControlClient(picketd).webLinks.list().catch(asValue);
   if (shared instanceof ControlError && shared.kind === 'denied') throw shared;
   const known = shared instanceof ControlError ? undefined : shared;
   const links = [
@@ -58,13 +57,13 @@ export async function revokeCommand(picketd: string, request: RevokeLinks, json:
   // A failure of either program must not prevent the revocation by the other one.
   const [local, shared] = await Promise.allSettled([
     revokeLinks(webPlaces(picketd).socket, request),
-    createControlClient(picketd).webLinks.revoke(request).catch(unlessOlder),
+    createControlClient(picketd).webLinks.revoke(request).catch(asValue),
   ]);
   if (shared.status === 'rejected') throw shared.reason;
   if (local.status === 'rejected') throw local.reason;
-  const reply: RevokeResult | ControlError | undefined = shared.value;
+  const reply: RevokeResult | ControlError = shared.value;
   const { match, all = false } = request;
-  const isFailed = reply instanceof ControlError || (reply !== undefined && reply.code !== 'SUCCESS');
+  const isFailed = reply instanceof ControlError || reply.code !== 'SUCCESS';
   const done = reply instanceof ControlError ? undefined : reply;
   const revoked = [...(done?.revoked ?? []), ...(local.value ?? [])];
   const again = commandLine(picket('web', '--revoke', ...(match === undefined ? [] : [match])));

@@ -86,9 +86,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     const against = joins ? undefined : rebooting.objection(id, stop);
     if (against !== undefined) return result('QUORUM', `${against}; nothing was rebooted`);
     if (reset === undefined) drain.retry(id);
-    // An earlier release omits the flag, and its client waits for a fixed time.
-    const isFixed = step.isFixed ?? reset === undefined;
-    const limit = { patience: step.patience, ...(isFixed && { isFixed }) };
+    const limit = { patience: step.patience, ...(step.isFixed && { isFixed: step.isFixed }) };
     const plain = joins ? before : { on: true, who, since: clock.wall(), reboot: { target, ...limit } };
     const variant = {
       ...(reset !== undefined && { reset }),

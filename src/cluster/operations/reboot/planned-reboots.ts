@@ -13,9 +13,7 @@ import { onlyCopyRefusal } from '#src/cluster/services/only-copies.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
-import { nodesWithout } from '#src/membership/peer-view.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import type { Ability } from '#src/wire/types.ts';
 import type { CoordinatorParts } from '../coordinator-parts.ts';
 import { advanceDrill, beginDrill } from './drill.ts';
 import { planReboot } from './plan.ts';
@@ -92,24 +90,16 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
     name: Name,
     command: ArgumentOf<Name> & { readonly node?: string; readonly force?: boolean },
     work: Work,
-    ability: Ability = 'planned-reboots',
   ): Promise<PlanResult> {
-    const old = nodesWithout(ability, config().nodes, membership());
-    const outcome =
-      old.length > 0
-        ? result(
-            'INVAL',
-            `This command requires a newer version of Picket on ${old.join(', ')}. Finish the upgrade first`,
-          )
-        : await onCoordinator(name, command, async (context) => {
-            const isAffected = (_: string, node: string): boolean =>
-              command.force !== true && (command.node ?? node) === node;
-            return (await onlyCopyRefusal(deps, isAffected)) ?? informedTurn(context, work);
-          });
+    const outcome = await onCoordinator(name, command, async (context) => {
+      const isAffected = (_: string, node: string): boolean =>
+        command.force !== true && (command.node ?? node) === node;
+      return (await onlyCopyRefusal(deps, isAffected)) ?? informedTurn(context, work);
+    });
     return { nodes: [], warnings: [], ...outcome };
   }
 
-  /** A member that does not reply, such as one with an older release, does not prevent the reboot. */
+  /** A member that does not reply does not prevent the reboot. */
   async function withMigrationFaults(
     context: RebootContext,
     nodes: readonly NodeConfig[],
@@ -179,7 +169,6 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
         'drill',
         command,
         forNode(command.node, (context, node) => beginDrill(context, node, command)),
-        command.watchdog === true ? 'watchdog-drill' : 'planned-reboots',
       ),
     all({ last = deps.self, ...command }: RollingRebootCommand & { readonly last?: NodeId }) {
       return planned('rolling-reboot', { ...command, last }, async (context) =>

@@ -14,7 +14,7 @@ import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import { nodeChanges, withRunning } from '#src/cluster/config/restart-parts.ts';
 import { nodesToUpgrade } from '#src/cluster/ledger/upgrade.ts';
 import type { Preview } from '#src/cluster/operations/rolling/preview.ts';
-import { upgradeFirst } from '#src/conditions/remedies.ts';
+import { upgradeRefusal } from '#src/conditions/upgrade.ts';
 import { isReweighted } from '#src/config/membership/pair.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -78,17 +78,12 @@ export async function applyStep(
     return step('done', `${nameOf(current)} is ${dryRun === true ? 'already active' : 'active'}`);
 
   const ledger = deps.ledger();
-  const outdated = nodesToUpgrade({
-    self: deps.self,
-    config: next.config,
-    ledger,
-    peers: deps.membership().peers(),
-  });
   // The previous release counts only its own votes during the change, so two partitions could have quorum.
-  if (outdated.length > 0 && isReweighted(current.config.nodes, next.config.nodes))
-    return step('refused', 'the votes of a node cannot be changed during an upgrade', [
-      upgradeFirst(outdated),
-    ]);
+  if (isReweighted(current.config.nodes, next.config.nodes)) {
+    const facts = { self: deps.self, config: next.config, ledger, peers: deps.membership().peers() };
+    const refusal = upgradeRefusal('Changing the votes of a node', nodesToUpgrade(facts));
+    if (refusal !== undefined) return step('refused', 'the cluster is being upgraded', [refusal]);
+  }
 
   const present = deps.membership().agreement.activeView?.members.map(({ id }) => id) ?? [];
   // Once a daemon counts the new votes, finishing the change is the quickest way back to quorum.
@@ -102,7 +97,6 @@ export async function applyStep(
       next.config,
       present,
       isRecorded && reachesWitness(deps, members),
-      members.flatMap(({ id, ignoresSpareWitness }) => (ignoresSpareWitness === true ? [] : id)),
     );
     if (objection !== undefined)
       return step('refused', 'the cluster would lose quorum during this change', [objection]);
@@ -125,9 +119,7 @@ export async function applyStep(
     agents,
   });
   if (!effects.ok) return step('refused', 'this version cannot be applied now', effects.objections);
-  // In a node change, the client updates and restarts the members that run an older release.
-  const capable = members.filter(({ canChangeNodes }) => canChangeNodes === true || !changesNodes);
-  const busy = restarts.length > 0 ? capable.find((member) => member.busy !== undefined)?.busy : undefined;
+  const busy = restarts.length > 0 ? members.find((member) => member.busy !== undefined)?.busy : undefined;
   if (busy !== undefined) return step('waiting', `waiting for ${busy}`);
 
   const send = async (action: ConfigRequest['action'], to: readonly MemberState<ConfigState>[]) => {
@@ -143,7 +135,7 @@ export async function applyStep(
     }
     return undefined;
   };
-  const obstacle = await send('check', restarts.length > 0 ? capable : []);
+  const obstacle = await send('check', restarts.length > 0 ? members : []);
   if (obstacle !== undefined) return obstacle;
   if (dryRun === true) {
     const text = maskSecrets(next.text, secretAttributes(agents));
@@ -162,13 +154,11 @@ export async function applyStep(
 
   // A daemon takes its startup settings from a newer file, or else from the active version.
   const stale =
-    restarts.length > 0 && !isActive ? capable.filter(({ pending }) => pending !== next.digest) : foreign;
+    restarts.length > 0 && !isActive ? members.filter(({ pending }) => pending !== next.digest) : foreign;
   if (stale.length > 0)
     return (await send('store', stale)) ?? step('progress', `stored ${nameOf(next)} on ${namesOf(stale)}`);
   const [first] = restarts;
   if (first !== undefined) {
-    if (!capable.includes(first))
-      return { ...step('waiting', `waiting for picketd on ${first.name}`), needsDaemon: first.name };
     // A single node forms no view after its restart until the added node runs.
     const peer = kept.length === 1 && added[0] !== undefined && { needsDaemon: added[0].name };
     return (

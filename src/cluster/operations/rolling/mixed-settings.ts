@@ -95,22 +95,18 @@ function quorumObjection({ nodes, quorum }: ClusterConfig): string | undefined {
   );
 }
 
-/**
- * Checks the votes while an added node is not running yet, or while a removed member has left but is still counted.
- * The `outdated` members count a spare witness.
- */
+/** Checks the votes while an added node is not running yet, or while a removed member has left but is still counted. */
 export function nodeChangeObjection(
   active: ClusterConfig,
   next: ClusterConfig,
   members: readonly NodeId[],
   reachesWitness: boolean,
-  outdated: readonly NodeId[],
 ): string | undefined {
   const { added, removed, kept } = nodeChanges(active, next);
   const names = listed(kept.map(({ name }) => name));
   const ids = kept.map(({ id }) => id);
   const judge = (config: ClusterConfig, voters: readonly NodeId[], witnessed: boolean): QuorumVerdict =>
-    judgeQuorum({ ...votesOf(config), unsettled: outdated }, voters, witnessed);
+    judgeQuorum(votesOf(config), voters, witnessed);
   const restoreWitness = `The witness (${active.quorum.witness?.host}) does not respond to every node. First ${START_WITNESS.text}. If it is permanently lost, run: picket witness remove`;
   // Only the witness can keep a removed node from continuing with its old cluster.xml. See isUseful in quorum/watch.ts.
   const movesVote = removed.length > 0 && isReweighted(active.nodes, next.nodes);

@@ -17,7 +17,6 @@ import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
-import { nodesWithout } from '#src/membership/peer-view.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { CoordinatorParts } from '../coordinator-parts.ts';
 import { createShutdownOutcome, type ShutdownOutcome } from './outcome.ts';
@@ -59,14 +58,7 @@ export function createShutdownCommands(deps: ShutdownCommandsDeps): ShutdownComm
   function refusal(poweroff: boolean): string | undefined {
     if (poweroff && node.canPowerOff !== true)
       return 'a picketd with its own --run directory does not power off its host. Omit --poweroff';
-    const { config, members } = input();
-    const old = nodesWithout(
-      'shutdown',
-      config.nodes.filter(({ id }) => members.includes(id)),
-      deps.membership(),
-    );
-    if (old.length === 0) return undefined;
-    return `the Picket version on ${old.join(' and ')} does not support a cluster shutdown. Upgrade it, or run systemctl stop picket on each node`;
+    return undefined;
   }
 
   async function attempt(terms: ShutdownTerms, elapsed: Millis): Promise<CommandResult> {

@@ -32,8 +32,6 @@ export interface MovingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'conf
    * it cannot.
    */
   readonly evacuationReason?: (service: ServiceConfig, from: NodeId, to: NodeId) => string | undefined;
-  /** Whether the node runs an earlier release, which systemd kills if its departure takes longer than 15 minutes. */
-  readonly hasFixedStopTimeout?: (node: NodeId) => boolean;
   readonly ranks: (service: string, options?: RankOptions) => readonly NodeRank[];
   readonly migratable: (service: ServiceConfig) => Migratable;
   readonly apply: (service: string, event: ServiceEvent) => void;
@@ -129,7 +127,6 @@ export function createMover(deps: MovingDeps): Mover {
 
   function mustQueue(id: string, wanted: Pick<Move, 'target' | 'must'> = {}): boolean {
     const from = index().entry(id)?.owner ?? 0;
-    if (deps.leaving().has(from) && deps.hasFixedStopTimeout?.(from) === true) return false;
     const limit = concurrentMigrations(deps.config().maxParallel);
     const running = index()
       .services.map((one) => index().entry(one.id))
