@@ -314,11 +314,6 @@ export interface Operation {
   readonly arrivesFrom?: MigrationTarget;
   /** With `probe`: the target of a migration from this host that was in progress. */
   readonly leftFor?: MigrationTarget;
-  /**
-   * False while any member runs an older release without `Migration.control`. The source of a migration must then
-   * resume the guest on the target itself.
-   */
-  readonly coordinatorResumes?: boolean;
 }
 
 export type OperationResult =

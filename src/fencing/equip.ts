@@ -152,7 +152,7 @@ async function precheckDuringDelay(
 
 /**
  * Asks the other members to fence the target. If one succeeds, this node also checks the target for signs of life,
- * because that member may be unable to reach the target, or may run an older version.
+ * because that member may be unable to reach the target.
  */
 async function askForHelp(
   { attempt, plan }: Job,

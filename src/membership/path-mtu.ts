@@ -1,7 +1,7 @@
 /**
  * Discovers the path MTU to each peer. Heartbeats are small, so they pass through a switch or tunnel that silently
  * drops the large segments of sessions. Extra heartbeats are therefore padded to the MTU of both interfaces, and the
- * echoes show whether they arrived. Peers that run older versions are not measured.
+ * echoes show whether they arrived.
  */
 import type { Heartbeat } from '#src/wire/types.ts';
 import type { PeerView } from './peer-view.ts';

@@ -123,48 +123,48 @@ export interface Heartbeat {
   readonly echoes: readonly Echo[];
   /** The sender's longest stall since its last heartbeat, in ms. */
   readonly pausedMs: number;
-  /** Datagrams that the sender's kernel refused to send since its last heartbeat. Absent in older versions. */
+  /** Datagrams that the sender's kernel refused to send since its last heartbeat. */
   readonly failedSends?: number;
-  /** The carrier states of the sender's links, in configuration order. Absent in older versions. */
+  /** The carrier states of the sender's links, in configuration order. */
   readonly carriers?: readonly Carrier[];
-  /** The fingerprints of the keys that the sender accepts. Absent in older versions. */
+  /** The fingerprints of the keys that the sender accepts. */
   readonly keys?: readonly number[];
-  /** The MTUs of the sender's interfaces in link order, with 0 for unknown. Absent in older versions. */
+  /** The MTUs of the sender's interfaces in link order, with 0 for unknown. */
   readonly mtus?: readonly number[];
   /** The number of padding bytes, used to test whether large datagrams arrive. */
   readonly padding?: number;
   /** The error message if the sender cannot write its ledger. */
   readonly unstored?: string | undefined;
-  /** Whether the sender's state disk is full. Absent in older versions. */
+  /** Whether the sender's state disk is full. */
   readonly diskFull?: boolean;
-  /** Whether the sender asks to be held, because its state disk refuses writes. Absent in older versions. */
+  /** Whether the sender asks to be held, because its state disk refuses writes. */
   readonly unwritable?: boolean;
-  /** Whether the sender cannot write its ledger, and has suspended I/O or no working service. Absent in older versions. */
+  /** Whether the sender cannot write its ledger, and has suspended I/O or no working service. */
   readonly servesNothing?: boolean;
-  /** Whether the sender has been asked to leave but cannot do so yet. Absent in older versions. */
+  /** Whether the sender has been asked to leave but cannot do so yet. */
   readonly toLeave?: boolean;
-  /** Whether the sender feeds its BMC timer. Absent in older versions. */
+  /** Whether the sender feeds its BMC timer. */
   readonly feedsBmc?: boolean;
   /** The sender's `unfedLimit` (fencing/bmc-watchdog.ts). Present only if it runs with fast_failover. */
   readonly unfedLimit?: number | undefined;
-  /** Whether the cluster has a witness that the sender does not reach. Absent in older versions. */
+  /** Whether the cluster has a witness that the sender does not reach. */
   readonly lacksWitness?: boolean;
-  /** Whether the sender was recorded as off in this boot, and is halting its services. Absent in older versions. */
+  /** Whether the sender was recorded as off in this boot, and is halting its services. */
   readonly contained?: boolean;
-  /** Set if the sender has left and has taken its DRBD resources down. Absent in older versions. */
+  /** Set if the sender has left and has taken its DRBD resources down. */
   readonly disksDown?: { readonly except: readonly string[] } | undefined;
-  /** The sender's Picket version. The first release sends neither a version nor abilities. */
+  /** The sender's Picket version. */
   readonly version?: string;
-  /** The commit of the sender's build, if it is known. Absent in older versions. */
+  /** The commit of the sender's build, if it is known. */
   readonly commit?: string;
   readonly abilities?: readonly Ability[];
-  /** The sender's wall clock, in ms since 1970. Absent in older versions. */
+  /** The sender's wall clock, in ms since 1970. */
   readonly wall?: number;
-  /** The peers whose TCP port the sender cannot reach although heartbeats pass. Absent in older versions. */
+  /** The peers whose TCP port the sender cannot reach although heartbeats pass. */
   readonly blocked?: readonly BlockedLink[];
   /** The sender's firewall while there is a network fault; see Opening in conditions/firewall.ts. */
   readonly firewall?: string;
-  /** Present only in a cluster of two nodes. Absent in older versions. */
+  /** Present only in a cluster of two nodes. */
   readonly race?: RaceTerms | undefined;
 }
 
@@ -193,17 +193,17 @@ export interface Echo {
   readonly node: NodeId;
   readonly incarnation: Incarnation;
   readonly sequence: number;
-  /** Whether the sender considers this link up in both directions. Absent in older versions. */
+  /** Whether the sender considers this link up in both directions. */
   readonly up?: boolean;
-  /** Microseconds between receiving the heartbeat and sending this echo. Absent in older versions. */
+  /** Microseconds between receiving the heartbeat and sending this echo. */
   readonly keptUs?: number;
   /** The sequence number of the last padded heartbeat received. */
   readonly padded?: number;
-  /** A bit mask of the links on which the sender receives that node's heartbeats. Absent in older versions. */
+  /** A bit mask of the links on which the sender receives that node's heartbeats. */
   readonly heardOn?: number;
   /**
    * The cluster has recorded that incarnation as off, or another one in the same boot. `earlier` covers both,
-   * but the sender has rebooted or left since it took over, so its record may be outdated. Absent in older versions.
+   * but the sender has rebooted or left since it took over, so its record may be outdated.
    * `idle` and `earlier-idle` follow a fence by timeout or a storage fence, which a host may survive without its services.
    */
   readonly off?: 'incarnation' | 'boot' | 'earlier' | 'idle' | 'earlier-idle';

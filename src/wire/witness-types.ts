@@ -18,7 +18,7 @@ export interface WitnessRequest {
 export interface VoteWish {
   readonly epoch: Epoch;
   readonly members: readonly NodeId[];
-  /** The incarnations of the members, as far as they are known. Older nodes send none. */
+  /** The incarnations of the members, as far as they are known. */
   readonly incarnations?: readonly Member[];
   /** How long the view keeps the vote without contact from any of its members. */
   readonly lease: Millis;

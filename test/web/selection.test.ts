@@ -1,7 +1,6 @@
 /** Commands for services that depend on each other, against a simulated cluster. */
 import { expect, test } from 'vitest';
-import { type ControlClient, TOO_OLD } from '#src/api/client.ts';
-import { ControlError } from '#src/api/client-error.ts';
+import type { ControlClient } from '#src/api/client.ts';
 import type { ServiceCommand } from '#src/api/types/commands.ts';
 import { createCommandHandler } from '#src/apps/web/orders/handler.ts';
 import type { Clock } from '#src/base/ports.ts';
@@ -105,14 +104,9 @@ test('the confirmations of a move and a standby name the targets that the coordi
     for (const id of ALL) expect(text).toMatch(new RegExp(`${id}.* from ${owner} to node\\d`));
 });
 
-test.each([
-  ['daemon', () => Promise.reject(new ControlError('refused', TOO_OLD))],
-  [
-    'coordinator',
-    async () =>
-      ({ code: 'FAIL', message: 'too old', owner: null, moves: [], stays: [], warnings: [] }) as const,
-  ],
-])('a %s without plans still allows a move and a standby', async (_, refuse) => {
+test('a coordinator that provides no plan still allows a move and a standby', async () => {
+  const refuse = async () =>
+    ({ code: 'FAIL', message: 'no plan', owner: null, moves: [], stays: [], warnings: [] }) as const;
   const { plan, run, standby } = await dependentServices({ move: refuse, standby: refuse });
   expect(await plan('move', 'service:db')).toContain('service:app and service:ui depend on it');
   expect(await standby('node1')).toContain('provided no plan');

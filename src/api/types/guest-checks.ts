@@ -33,17 +33,17 @@ export interface FitQuestion {
     readonly definition: string;
     /** See HostGuest. Only older versions read it. */
     readonly runningCpu: string;
-    /** The value of `ignore_cpu_features`. Absent from older versions. */
+    /** The value of `ignore_cpu_features`. */
     readonly ignoredFeatures?: readonly string[];
     /** DRBD resources that must back the guest's disks. */
     readonly drbd: readonly string[];
-    /** See KeptGuest. Absent from older versions. */
+    /** See KeptGuest. */
     readonly volumes?: readonly string[];
     /** What a planned cluster.xml provides (see Provided). The result is then not published. */
     readonly planned?:
       | 'anything'
       | (Record<'volumes' | 'directories', readonly string[]> & { addresses?: readonly string[] });
-    /** The nodes and their libvirt URIs for migration. Older versions neither send nor test `fallbacks`. */
+    /** The nodes and their libvirt URIs for migration. */
     readonly peers: readonly {
       readonly node: string;
       readonly uri: string;
@@ -68,9 +68,9 @@ export interface GuestFit {
   /** The CPU features of the host, and those that the guest gets there, separated by spaces. Absent if unknown. */
   readonly features?: { readonly host: string; readonly guest: string };
   readonly peers: readonly PeerReach[];
-  /** The node checks this guest continuously, and its errors are those in the status. Absent from older versions. */
+  /** The node checks this guest continuously, and its errors are those in the status. */
   readonly isPublished?: boolean;
-  /** The result of the trial start, unless it is a finding. Absent where the guest runs, and from older daemons. */
+  /** The result of the trial start, unless it is a finding. Absent where the guest runs. */
   readonly trial?: string;
   /** The parts of the guest that neither the trial nor a direct check covers. They are not findings. */
   readonly omitted?: readonly string[];
@@ -82,7 +82,6 @@ export interface PeerReach {
   readonly uri: string;
   /** Why the connection failed; empty if it succeeded. */
   readonly why: string;
-  /** Absent in replies from older daemons. */
   readonly timedOut?: boolean;
   /** The host whose key ssh has refused, because it has changed. */
   readonly changedKey?: string;
@@ -120,7 +119,7 @@ export interface GuestFinding {
   readonly unknown?: boolean;
   /** The finding does not affect the host on which the guest runs. */
   readonly takeoverOnly?: boolean;
-  /** The commands to show instead of `fix`, if any. Set on findings about the host, except by older daemons. */
+  /** The commands to show instead of `fix`, if any. Set on findings about the host. */
   readonly steps?: readonly Step[];
 }
 

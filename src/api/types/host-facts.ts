@@ -16,13 +16,13 @@ export interface HostFacts {
   readonly unsafeRetention?: boolean;
   /** The missing programs that would detect a duplicate service address. Absent if there are none. */
   readonly missingProbes?: readonly MissingProbe[];
-  /** The shared volumes in use. Absent if there are none, and in replies from older daemons. */
+  /** The shared volumes in use. Absent if there are none. */
   readonly volumes?: readonly SharedVolume[];
-  /** Absent without DRBD, and in replies from older daemons. */
+  /** Absent without DRBD. */
   readonly backingDisks?: readonly BackingDisk[];
   /** Messages about the queries that timed out. */
   readonly silent: readonly string[];
-  /** The area of each entry in `silent`. Absent if `silent` is empty, and in replies from older daemons. */
+  /** The area of each entry in `silent`. Absent if `silent` is empty. */
   readonly silentAreas?: readonly Area[];
 }
 

@@ -2,7 +2,7 @@
  * Verifies the links that picketd stores for all nodes. Nothing is cached, so a revocation applies to the next request.
  * Concurrent requests share one query and the queries are spaced, so browsers cannot overload picketd.
  */
-import { type ControlClient, TOO_OLD } from '#src/api/client.ts';
+import type { ControlClient } from '#src/api/client.ts';
 import { ControlError, isUnavailable } from '#src/api/client-error.ts';
 import { type Problem, problem } from '#src/api/problem.ts';
 import type { ClusterLinks } from '#src/api/types/web-links.ts';
@@ -53,7 +53,6 @@ export function createLinkVerifier(client: Pick<ControlClient, 'webLinks'>, cloc
       return judge(await query(), tokens.map(hashOf));
     } catch (error) {
       if (!(error instanceof ControlError)) throw error;
-      if (error.message === TOO_OLD) return INVALID;
       // The cause of a fault is not revealed without a verified link.
       const text = isUnavailable(error) ? UNAVAILABLE : error.message;
       return { kind: 'unverified', problem: { ...problem(503, text), steps: error.steps } };

@@ -9,7 +9,7 @@ import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
-import { createControlClient, DEFAULT_SOCKET, TOO_OLD } from '#src/api/client.ts';
+import { createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
 import { webPlaces } from '#src/api/web-links.ts';
 import { type Address, HostError, type Millis } from '#src/base/ports.ts';
 import { escapeControls } from '#src/base/safe-text.ts';
@@ -193,7 +193,7 @@ async function run({ socket, listen, certificate, key, whileUsed }: Settings): P
     // While picketd does not respond, the links of the cluster are unknown.
     const isShared = await commander.webLinks.list().then(
       ({ links }) => links.length > 0,
-      (error: Error) => error.message !== TOO_OLD,
+      () => true,
     );
     if (!isFound || !(isShared || access.list().length > 0)) process.exit(0);
     clock.after(IDLE_CHECK_MS, () => void exitIfUnused());

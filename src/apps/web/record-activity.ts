@@ -6,7 +6,7 @@ import type { Log } from '#src/base/ports.ts';
 import { shortened } from '#src/base/safe-text.ts';
 import type { Pass } from './access.ts';
 
-/** A stopped or older picketd must not prevent access, so the activity is also written to picket-web's log. */
+/** A stopped picketd must not prevent access, so the activity is also written to picket-web's log. */
 export function recordActivity(
   client: Pick<ControlClient, 'webLinks'>,
   log: Log,

@@ -68,9 +68,9 @@ export const ConfigState = object({
   busy: v.undefinedable(text()),
   /** Absent if the node runs a release that refuses to restart with another node list. */
   canChangeNodes: optional(flag()),
-  /** Absent in versions up to 0.2.0. See hasSpareWitness. */
+  /** Only 0.3.0 reads this and `canChangeNodes`. */
   ignoresSpareWitness: optional(flag()),
-  /** The host's DRBD resources, if the text removes a node. Absent in versions up to 0.2.0. */
+  /** The host's DRBD resources, if the text removes a node. */
   copyHolders: optional(list(object({ name: text(), nodes: list(text()) }))),
 });
 

@@ -129,7 +129,7 @@ export function createExchange(
       }
       log.warn({ peer: from.id, call: name, path }, 'refused an invalid request');
       const reason = `the request "${name}" is invalid (at argument${path})`;
-      // Released versions would keep repeating a command after a refusal without a result.
+      // The sender would keep repeating a command after a refusal without a result.
       return isCommand ? replyWith(result('INVAL', reason)) : refuse(reason);
     },
   };

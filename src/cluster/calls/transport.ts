@@ -50,8 +50,7 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
       const { activeView } = deps.membership().agreement;
       if (!sameEpoch(activeView?.epoch, view.epoch)) return { kind: 'unknown', reason: 'the view has ended' };
       const destination = target === undefined ? {} : { target };
-      // The ledger version is sent as 0, because a member that runs an earlier release rejects a command whose ledger
-      // version it has not finished storing.
+      // The ledger version is sent as 0, because a member may not have finished storing the current one.
       const order = {
         type: 'perform',
         epoch: view.epoch,

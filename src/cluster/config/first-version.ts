@@ -30,7 +30,7 @@ export interface FirstDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeName
   readonly stopped: () => boolean;
 }
 
-/** Number of attempts to query an unresponsive member. An older release of Picket never responds. */
+/** Number of attempts to query an unresponsive member. */
 const TRIES = 3;
 const RETRY_MS: Millis = 2_000;
 const IS_CORRECT = { kind: 'repaired', what: 'this is the correct file' } as const;

@@ -73,7 +73,7 @@ export function createDiskSurvey(deps: DiskSurveyDeps): DiskSurvey {
       const elsewhere = replies.flatMap(({ node, reply }): readonly DiskUser[] => {
         if (reply instanceof Error) {
           if (reply.absent.absence !== 'no-response') lastReplies.delete(node.id);
-          // The node is lost, is not responding, or runs an earlier release.
+          // The node is lost or is not responding.
           const unmanaged = (lastReplies.get(node.id) ?? []).filter(({ service }) => service === undefined);
           const recorded = recordedOn(all, deps.ledger(), node);
           return [

@@ -133,8 +133,7 @@ export function createCallDecider(
     if (why !== undefined)
       return { kind: 'wait', why: `${proven.why}, but ${why}`, ends: `nothing else suspends ${drbd.name}` };
     if (copies.prepareResume(drbd)) return proven;
-    const ends =
-      'all members have recorded that this copy continues (upgrade the coordinator if it runs an earlier release)';
+    const ends = 'all members have recorded that this copy continues';
     return { kind: 'wait', why: proven.why, ends };
   }
 

@@ -132,7 +132,7 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
       spare(claim.target, [LOST]);
       return result('AGAIN', 'the claim was withdrawn');
     }
-    // Version 0.2.0 and earlier claim a fence even for a stale copy.
+    // A stale copy must not claim a fence.
     if (claim.target === deps.self && deps.copies.hasOvertaken(claim.asker))
       return result('FAIL', 'the peer has newer data, because this node was fenced; reset this node');
     const failure = recentFailure(claim.target);

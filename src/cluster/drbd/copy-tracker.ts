@@ -164,7 +164,7 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
     return { resource, boot, unopposedSince, own: copy(self), peers: peers.map(copy) };
   }
 
-  /** Omits peers without a record, which are diskless or run an earlier release that ignores marks. */
+  /** Omits peers without a record, which are diskless. */
   function connectedCopies({ name: resource, connections }: DrbdResource): readonly string[] {
     return connections.flatMap(({ name, state }) => {
       const node = state === 'Connected' ? nodeOfHost(deps.config().nodes, name) : undefined;

@@ -27,7 +27,7 @@ export function raceTermsOf(config: ClusterConfig, isIndependent: boolean): Race
   };
 }
 
-/** `peer` is undefined for an earlier release, which is assumed to have the same settings. */
+/** `peer` is undefined for a node that has announced no terms, which is assumed to have the same settings. */
 export function sharedTiming(own: HeartbeatConfig, peer: RaceTerms | undefined): HeartbeatConfig {
   if (peer === undefined) return own;
   return {

@@ -19,11 +19,11 @@ export const FitnessFinding = object({
   /** An instruction in lowercase, including the commands of `steps`. Empty if none is known. */
   fix: text(),
   steps: stepList,
-  /** The check got no answer, so the readiness is unknown. An earlier release treats this as a fault. */
+  /** The check got no answer, so the readiness is unknown. */
   unknown: optional(onlyTrue()),
 });
 
-/** A node that has never had a finding publishes no record, and neither does an earlier release. */
+/** A node that has never had a finding publishes no record. */
 export type FitnessRecord = Infer<typeof FitnessRecord>;
 export const FitnessRecord = object({
   /** The node's boot ID. The record does not apply to a later boot. */

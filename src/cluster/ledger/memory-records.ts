@@ -10,7 +10,7 @@ export function memoryKey(node: NodeId): string {
   return `memory:${node}`;
 }
 
-/** Returns undefined if the node has published no figures, as in a cluster without guests or with an older release. */
+/** Returns undefined if the node has published no figures, as in a cluster without guests. */
 export function memoryOf(ledger: Ledger, node: NodeId): NodeMemory | undefined {
   const value = ledger.get(memoryKey(node))?.value;
   return MEMORY_RECORD.read(value);

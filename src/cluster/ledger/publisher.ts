@@ -1,6 +1,6 @@
 /**
  * Publishes a fact about this member by reporting it to the coordinator until the ledger matches. The fact therefore
- * survives a lost report, the end of a view, and a coordinator of an older version.
+ * survives a lost report and the end of a view.
  */
 import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
 import type { Epoch } from '#src/membership/types.ts';

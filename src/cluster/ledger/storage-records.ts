@@ -12,7 +12,7 @@ import { isFenceable } from './votes.ts';
 /** A fault that begins this close to a fence may be caused by the failed host. */
 const NEAR_FENCE_MS = 120_000;
 
-/** The faults of a node with the given boot ID. Older versions report none. */
+/** The faults of a node with the given boot ID. */
 export function storageFaults(
   record: HealthRecord | undefined,
   boot: string | undefined,

@@ -1,6 +1,6 @@
 /**
  * Asks other members to compare a guest's devices now, because their published findings may be outdated. A member that
- * does not reply, such as one with an older release, is assumed to have no obstacle.
+ * does not reply is assumed to have no obstacle.
  */
 import type { DeviceObstacle } from '#src/cluster/base/call-schemas.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';

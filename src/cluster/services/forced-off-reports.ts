@@ -51,7 +51,7 @@ export function createForcedOffReports(deps: ForcedOffReportsDeps): ForcedOffRep
       const fact = { node: deps.self, at: deps.clock.wall(), reason };
       pending.set(service, fact);
       void send(service, fact).then((isDelivered) => {
-        // The event normally comes from the ledger, but there may be no coordinator, or one of an older version.
+        // The event normally comes from the ledger, but there may be no coordinator.
         if (!isDelivered) deps.emit(forcedOffEvent(service, deps.nodeName(deps.self), reason));
       });
     },

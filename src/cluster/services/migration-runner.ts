@@ -109,8 +109,7 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
     if (deps.mustLend(service)) {
       const lent = await perform(node, service, 'lend');
       const reason = `${nodeName(node)} cannot share its disks: ${lent.reason}`;
-      // An earlier release does not support this command. The failure is not `blameless`, or it would be retried
-      // forever.
+      // The failure is not `blameless`, or it would be retried forever.
       if (!isDone(lent)) return { reason, begun: false, blameless: false };
     }
     const message = `waiting for ${nodeName(to)} to confirm that it can take the service`;

@@ -1,7 +1,6 @@
 /**
  * Exchanges reports with the other members, so that each of them can send an alert about the whole cluster. The ledger
- * is not used, because alerts matter most when it cannot be written, and a coordinator of an older release would refuse
- * the record.
+ * is not used, because alerts matter most when it cannot be written.
  */
 import type { Millis } from '#src/base/ports.ts';
 import type { AlertReport } from '#src/cluster/base/alert-report.ts';
@@ -21,7 +20,7 @@ export interface Members {
   /** Sends the report to each member that does not have it yet. An idle cluster thus has no traffic. */
   share(report: AlertReport): void;
   receive(from: Member, report: AlertReport): void;
-  /** A member of an older release has no report, and neither has one whose alerting is down. */
+  /** A member whose alerting is down has no report. */
   reports(): readonly PeerReport[];
 }
 
@@ -50,7 +49,7 @@ export function createMembers({ self, state, clock, memo, rpc, nodeName }: PartC
     busy.add(to.id);
     const reply = await rpc().ask(to, 'alerts', report);
     busy.delete(to.id);
-    if (reply instanceof Error && reply.kind !== 'too-old') sent.delete(to.id);
+    if (reply instanceof Error) sent.delete(to.id);
     else sent.set(to.id, text);
   }
 

@@ -67,7 +67,7 @@ export function afterChange(
       .filter(
         (id) => !(answers.find(({ from }) => from.id === id)?.witness ?? !now.withoutWitness.includes(id)),
       ),
-    // The result stays open if a member did not answer, as one with an older release does not.
+    // The result stays open if a member did not answer.
     isEarly: answers.length < members.length,
   };
 }

@@ -268,8 +268,6 @@ export interface LocalDeps {
   readonly prerequisitesChanged?: () => void;
   /** See Operation.migrationEnded. Defaults to false. */
   readonly migrationEnded?: (service: string) => boolean;
-  /** See Operation.coordinatorResumes. Defaults to true. */
-  readonly coordinatorResumes?: () => boolean;
   /** The maximum number of services with an operation in progress. Defaults to 8. */
   readonly maxParallel?: () => number;
   /** The number of CPUs, which limits the concurrent starts of guests. */

@@ -3,6 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { Membership } from '#src/membership/membership.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
+import { push } from '#test/cluster/support/configs.ts';
 import { places } from '#test/cluster/support/guests.ts';
 import { RECOMMENDED } from '#test/simulator/pair/config.ts';
 import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
@@ -77,6 +78,15 @@ test.each([false, true])('upgraded: %s. The running daemon detects a crash early
   await pair.run(8_000);
   const peer = pair.world.host(1).daemon?.core.state.peers[0];
   expect(peer?.state).toBe(isUpgraded ? 'dead' : 'late');
+});
+
+test('<backup> is refused until the last node is upgraded', async () => {
+  const pair = await halfUpgraded();
+  const { config } = pair.world;
+  const next = { ...config, version: config.version + 1, backup: { to: '/backup', variables: [] } as never };
+  expect((await push(pair.world, 1, next)).message).toMatch(/^The element <backup> .* Upgrade node\d first/);
+  await pair.upgrade();
+  expect(await push(pair.world, 1, next)).toMatchObject({ ok: true });
 });
 
 test('a host whose daemon is down during the last upgrade keeps its guest', async () => {

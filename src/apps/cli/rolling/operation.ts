@@ -10,7 +10,7 @@ import { user } from '../shared/user.ts';
 import { refusalText, runSteps } from './steps.ts';
 
 export interface Operation {
-  /** The fields with which a step takes or keeps the record. Empty if the daemon is too old to accept them. */
+  /** The fields with which a step takes or keeps the record. */
   readonly fields: { readonly operation?: ClientOperation };
   /** Takes or keeps the record, or with `dryRun` only checks. Throws CliError if another operation prevents that. */
   enter(dryRun?: boolean): Promise<void>;

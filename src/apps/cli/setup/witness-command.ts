@@ -265,10 +265,7 @@ async function silentNodes({ config, cluster }: Session, { plan }: Change): Prom
   const untested = config.nodes
     .map(({ name }) => name)
     .filter((name) => !tests.some(({ from }) => from === name));
-  if (untested.length > 0)
-    throw new CliError(
-      `picketd on ${listed(untested)} did not test the witness. If it is an older version, upgrade it first`,
-    );
+  if (untested.length > 0) throw new CliError(`picketd on ${listed(untested)} did not test the witness`);
   return tests.filter(({ ok }) => !ok).map(({ from }) => from);
 }
 

@@ -1,7 +1,6 @@
 /** Asks the coordinator what a move, a standby or a reboot would do. */
 
-import { type ControlClient, TOO_OLD } from '#src/api/client.ts';
-import { ControlError } from '#src/api/client-error.ts';
+import type { ControlClient } from '#src/api/client.ts';
 import type { RestrictCommand, ServiceCommand } from '#src/api/types/commands.ts';
 import type { MovePlan } from '#src/api/types/move-plans.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
@@ -21,14 +20,12 @@ export async function planOfMoves(
   if (commands.length === 0 || !commands.every(isMove)) return undefined;
   // Guests on both nodes of a pair have different targets, which are also the default ones.
   const [node, ...others] = new Set(commands.map((command) => command.node));
-  const plan = await ifSupported(
-    client.plans.move({
-      services: commands.map(({ service }) => service),
-      ...(node !== undefined && others.length === 0 && { node }),
-    }),
-  );
-  // An older coordinator returns a refusal without content. So does one that would refuse the command itself.
-  return plan !== undefined && plan.moves.length + plan.stays.length > 0 ? plan : undefined;
+  const plan = await client.plans.move({
+    services: commands.map(({ service }) => service),
+    ...(node !== undefined && others.length === 0 && { node }),
+  });
+  // A coordinator that would refuse the command itself returns a refusal without content.
+  return plan.moves.length + plan.stays.length > 0 ? plan : undefined;
 }
 
 /** Returns undefined if no plan is available. */
@@ -37,18 +34,9 @@ export async function planOfDrain(
   { verb, node = '', stop = false }: Omit<RestrictCommand, 'who'>,
 ): Promise<string | undefined> {
   if (verb === 'reboot') {
-    const plan = await ifSupported(client.reboots.plan({ node, stop }));
-    return plan?.code === 'SUCCESS' ? rebootPlanText(plan) : undefined;
+    const plan = await client.reboots.plan({ node, stop });
+    return plan.code === 'SUCCESS' ? rebootPlanText(plan) : undefined;
   }
-  const plan = await ifSupported(client.plans.standby({ node, stop }));
-  return plan?.code === 'SUCCESS' ? movePlanText(plan) || `${plan.message}.` : undefined;
-}
-
-async function ifSupported<T>(request: Promise<T>): Promise<T | undefined> {
-  try {
-    return await request;
-  } catch (error) {
-    if (error instanceof ControlError && error.message === TOO_OLD) return undefined;
-    throw error;
-  }
+  const plan = await client.plans.standby({ node, stop });
+  return plan.code === 'SUCCESS' ? movePlanText(plan) || `${plan.message}.` : undefined;
 }

@@ -118,7 +118,7 @@ export async function advanceRollingReboot(context: RebootContext): Promise<void
   const fail = async (failed: string): Promise<void> => void (await update({ state: 'failed', failed }));
   const elapsed = (step: string): Millis => context.elapsed(`${since} ${begun} ${step}`);
   const idle = context.clock.wall() - migratedAt;
-  // The time limits restart in each view, and do not run at all without quorum or under an older coordinator.
+  // The time limits restart in each view, and do not run at all without quorum.
   const isOutdated = idle > (begun + 1) * (STEPS_PER_NODE * timeout + FIRST_CHECKS_MS);
 
   if (context.coordinator.shutdown.current() !== undefined) return fail('a cluster shutdown was requested');

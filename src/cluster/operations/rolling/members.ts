@@ -18,7 +18,6 @@ export interface RollingDeps extends NodeContext {
 
 type Message<Request> = { readonly subject: string } | { readonly request: Request };
 
-/** Released versions reply with an empty object. */
 interface MemberReply<State> {
   readonly state?: State;
   readonly obstacle?: StepResult;
@@ -108,7 +107,7 @@ export function createMembers<Request, State>(
         }
         const { state, obstacle } = await ask(id, { subject });
         if (obstacle !== undefined) return obstacle;
-        if (state === undefined) absences.push(`${name} runs an older version of Picket. Upgrade it first`);
+        if (state === undefined) absences.push(`${name} did not report its state`);
         else members.push({ ...state, id, name });
       }
       return { members, absences };
