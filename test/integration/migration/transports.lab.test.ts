@@ -26,7 +26,10 @@ async function migrate(attributes: Readonly<Record<string, string>>): Promise<Op
   const there = here === 'n1' ? 'n2' : 'n1';
   const operation = await fixture.operation(here, guest.name, { attributes });
   const result = await fixture.agent(here).migration.migrate(operation, fixture.target(there), () => {});
-  if (result.ok) here = there;
+  if (!result.ok) return result;
+  here = there;
+  // The guest arrives paused, and there is no coordinator.
+  await fixture.hosts.virsh(here, 'resume', guest.name);
   return result;
 }
 

@@ -63,6 +63,7 @@ thoroughTest("migrates back and forth, and the guest's counter never decreases",
     expect(await prepare(to)).toEqual({ ok: true });
     const { migrate } = fixture.agent(from).migration;
     expect(await migrate(await operation(from), fixture.target(to), () => {})).toEqual({ ok: true });
+    await fixture.hosts.virsh(to, 'resume', guest.name);
     expect([await state(from), await state(to)]).toEqual(['shut off (migrated)', 'running (unpaused)']);
     expect(await fixture.agent(from).monitor(await operation(from), 0)).toMatchObject({
       status: 'not-running',
@@ -94,6 +95,7 @@ thoroughTest('reports progress, and a canceled migration can be retried immediat
   expect(await prepare('n2')).toEqual({ ok: true });
   const again = fixture.agent('n1').migration.migrate(await operation('n1'), fixture.target('n2'), () => {});
   expect(await again).toEqual({ ok: true });
+  await fixture.hosts.virsh('n2', 'resume', guest.name);
   await guest.ticks();
 });
 
@@ -282,7 +284,7 @@ thoroughTest('tries the next address when the first one does not respond', async
   const target = { nodeName: 'n2', addresses: ['::1', ...fixture.target('n2').addresses] };
   const { migrate } = fixture.agent('n1').migration;
   expect(await migrate(await operation('n1'), target, () => {})).toEqual({ ok: true });
-  expect(await state('n2')).toBe('running (unpaused)');
+  expect(await state('n2')).toMatch(/^paused/);
 });
 
 it.skipIf(missing)('when the source dies, the incomplete copy is not mistaken for the guest', async () => {
