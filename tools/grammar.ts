@@ -4,8 +4,8 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { agents } from '#src/agents/registry.ts';
-import { withTables } from '#src/config/grammar/reference.ts';
-import { relaxNg } from '#src/config/grammar/relax-ng.ts';
+import { withTables } from './grammar/reference.ts';
+import { relaxNg } from './grammar/relax-ng.ts';
 
 const REFERENCE = 'docs/cluster-xml.md';
 

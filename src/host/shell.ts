@@ -99,3 +99,9 @@ function lastLine(errors: string): string | undefined {
     .map((line) => line.trim())
     .findLast((line) => line !== '');
 }
+
+export function ownEnvironment(): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(process.env).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
+  );
+}

@@ -3,11 +3,11 @@ import { expect, it } from 'vitest';
 import { type CaptureDeps, previewBackup } from '#src/admin/backup/capture/capture.ts';
 import { objection, type Placement, placeBackup } from '#src/admin/backup/capture/placement.ts';
 import { settingsOf } from '#src/admin/backup/capture/settings.ts';
+import { good } from '#src/admin/setup/cluster-files.ts';
 import { fail } from '#src/admin/storage/node.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { Explanation } from '#src/api/types/shared-status.ts';
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
-import { good } from '#src/apps/cli/setup/change.ts';
 import { guestsOf } from '#src/config/guests.ts';
 
 const node = (id: number): string =>

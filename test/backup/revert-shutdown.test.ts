@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { boundedShutdown } from '#src/admin/backup/snapshot/shutdown.ts';
-import { good } from '#src/apps/cli/setup/change.ts';
+import { good } from '#src/admin/setup/cluster-files.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 
 const EXAMPLE = readFileSync('examples/guest-per-drbd/cluster.xml', 'utf8');

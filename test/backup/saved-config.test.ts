@@ -2,7 +2,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { savedConfig } from '#src/admin/backup/capture/saved-config.ts';
-import { good } from '#src/apps/cli/setup/change.ts';
+import { good } from '#src/admin/setup/cluster-files.ts';
 import { readTree } from '#src/base/xml/tree.ts';
 import { heldComment, heldGuests } from '#src/config/edit/held-guests.ts';
 

@@ -1,8 +1,8 @@
 /** What `picket notify add` and `picket init` ask about alerts. */
 import { expect, test } from 'vitest';
 import { gatherTarget, type TargetOptions } from '#src/apps/cli/notify/gather-target.ts';
-import type { Asker } from '#src/apps/cli/setup/ask.ts';
 import { gatherAlertMail } from '#src/apps/cli/setup/gather.ts';
+import type { Asker } from '#src/apps/cli/shared/ask.ts';
 import { dialog } from './dialog.ts';
 
 function gather([kind, ...destinations]: readonly string[], options: TargetOptions = {}, asker?: Asker) {

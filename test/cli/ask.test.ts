@@ -5,7 +5,7 @@ import type { Ran } from './run-cli.ts';
 
 /** Runs TypeScript `lines` with `asker` at a terminal, and enters `typed` when the first prompt appears. */
 function atTerminal(lines: string, typed: string): Promise<Omit<Ran, 'stderr'>> {
-  const program = `import { terminalAsker, agrees } from '#src/apps/cli/setup/ask.ts';
+  const program = `import { terminalAsker, agrees } from '#src/apps/cli/shared/ask.ts';
     import { run } from '#src/apps/cli/shared/run.ts';
     const asker = terminalAsker();
     await run('picket', async () => { ${lines}; return 0; });`;

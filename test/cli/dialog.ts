@@ -1,6 +1,6 @@
 /** Scripted answers for interactive commands. */
 import { expect } from 'vitest';
-import type { Asker } from '#src/apps/cli/setup/ask.ts';
+import type { Asker } from '#src/apps/cli/shared/ask.ts';
 
 interface Dialog extends Asker {
   readonly output: readonly string[];

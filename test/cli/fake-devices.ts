@@ -1,8 +1,8 @@
 /** Fake BMCs and PDUs for the tests of `picket init`. The built-in agents have their real metadata. */
 import type { AgentSettings } from '#src/admin/setup/node-fencing.ts';
 import type { Tried } from '#src/admin/setup/probe.ts';
-import type { Asker } from '#src/apps/cli/setup/ask.ts';
 import type { FencingDeps } from '#src/apps/cli/setup/fencing-deps.ts';
+import type { Asker } from '#src/apps/cli/shared/ask.ts';
 import { NO_LOG } from '#src/base/ports.ts';
 import { describeAgent } from '#src/fencing/agents/catalog.ts';
 import { parseMetadata } from '#src/fencing/agents/metadata.ts';

@@ -1,10 +1,10 @@
 /** What `picket init` asks for, detects and rejects, using fake hosts and devices. */
 import { expect, test } from 'vitest';
 import type { ClusterAnswers } from '#src/admin/setup/cluster-text.ts';
-import type { Asker } from '#src/apps/cli/setup/ask.ts';
+import type { SetupHost } from '#src/admin/setup/hosts.ts';
 import { type GatherDeps, gatherAnswers, gatherHosts } from '#src/apps/cli/setup/gather.ts';
-import type { SetupHost } from '#src/apps/cli/setup/hosts.ts';
 import type { InitOptions } from '#src/apps/cli/setup/options.ts';
+import type { Asker } from '#src/apps/cli/shared/ask.ts';
 import { HostError, type Shell } from '#src/base/ports.ts';
 import { inventory } from '#test/setup/hosts.ts';
 import { dialog } from './dialog.ts';

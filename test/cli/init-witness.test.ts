@@ -1,12 +1,12 @@
 /** Which hosts `picket init` accepts as the witness, and when it adds self-fencing. The hosts are fake shells. */
 import { expect, test, vi } from 'vitest';
+import { good } from '#src/admin/setup/cluster-files.ts';
 import { hasSelfMethod } from '#src/admin/setup/edit-quorum.ts';
 import { keysIn } from '#src/admin/setup/witness-host.ts';
-import type { Asker } from '#src/apps/cli/setup/ask.ts';
-import { good } from '#src/apps/cli/setup/change.ts';
 import { obstacleOf } from '#src/apps/cli/setup/gather-witness.ts';
 import { initCommand } from '#src/apps/cli/setup/init-command.ts';
 import type { InitOptions } from '#src/apps/cli/setup/options.ts';
+import type { Asker } from '#src/apps/cli/shared/ask.ts';
 import { HostError, type Shell } from '#src/base/ports.ts';
 import { generateKey } from '#src/config/key-file.ts';
 import { createRandom } from '#src/host/random.ts';

@@ -1,6 +1,6 @@
 /** What `picket witness add` reports about the watchdogs after its change. */
 import { expect, test } from 'vitest';
-import { unarmedWatchdogs } from '#src/apps/cli/setup/self-fencing.ts';
+import { unarmedWatchdogs } from '#src/admin/setup/self-fencing.ts';
 import { pairXml, RECOMMENDED } from '#test/simulator/pair/config.ts';
 import { readSimulationConfig } from '#test/simulator/scenario/config.ts';
 

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import type { Offers } from '#src/admin/setup/offers.ts';
 import type { ServiceParts } from '#src/admin/setup/service.ts';
-import type { Asker } from '#src/apps/cli/setup/ask.ts';
 import { gatherParts, readKind, type ServiceOptions } from '#src/apps/cli/setup/service-options.ts';
+import type { Asker } from '#src/apps/cli/shared/ask.ts';
 import { dialog } from './dialog.ts';
 
 const OFFERS: Offers = {

@@ -1,7 +1,7 @@
 /** `<link role="replication">`, and its effect on migrations. */
 import { expect, test } from 'vitest';
+import { good } from '#src/admin/setup/cluster-files.ts';
 import { agents } from '#src/agents/registry.ts';
-import { good } from '#src/apps/cli/setup/change.ts';
 import { restartObjections, withRunning } from '#src/cluster/config/restart-parts.ts';
 import { migrationTarget } from '#src/cluster/services/running-migrations.ts';
 import { loadConfig } from '#src/config/load.ts';

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { METRICS } from '#src/api/metrics/catalog.ts';
-import { TABLE_NAMES, withTables } from '#src/config/grammar/reference.ts';
-import { relaxNg } from '#src/config/grammar/relax-ng.ts';
+import { TABLE_NAMES, withTables } from '../../tools/grammar/reference.ts';
+import { relaxNg } from '../../tools/grammar/relax-ng.ts';
 import { PAGES, withParts } from '../../tools/reference/pages.ts';
 
 /** Labels that Prometheus or its configuration in examples/monitoring adds. */

@@ -1,9 +1,9 @@
 /** Which drivers `picket init` and `node add` load for the BMC timer. test/vm covers a real kernel. */
 import { expect, test } from 'vitest';
 import { findObstacle, type TimerDriver } from '#src/admin/setup/bmc-watchdog.ts';
+import type { SetupHost } from '#src/admin/setup/hosts.ts';
 import { parseHostInventory } from '#src/admin/setup/inventory.ts';
 import { applyBmcWatchdogs, planBmcWatchdogs, timerDriverOf } from '#src/apps/cli/setup/bmc-watchdogs.ts';
-import type { SetupHost } from '#src/apps/cli/setup/hosts.ts';
 import { clusterXml, read } from '#test/whatif/support.ts';
 
 const BMC = '== local-bmc\nyes\n';

@@ -1,10 +1,10 @@
 /** Adding and removing nodes adapts the quorum settings, and changes nothing else in cluster.xml. */
 import { expect, test } from 'vitest';
 import type { Problem } from '#src/admin/setup/answers.ts';
+import { good } from '#src/admin/setup/cluster-files.ts';
 import { clusterText, type NodeAnswers } from '#src/admin/setup/cluster-text.ts';
 import { addNode, removeNode } from '#src/admin/setup/edit-nodes.ts';
 import { agents } from '#src/agents/registry.ts';
-import { good } from '#src/apps/cli/setup/change.ts';
 import type { EditedText } from '#src/base/xml/edit.ts';
 import { loadConfig } from '#src/config/load.ts';
 

@@ -1,10 +1,10 @@
 /** The changes that `picket witness add` and `remove` make to cluster.xml. */
 import { expect, test } from 'vitest';
+import { good } from '#src/admin/setup/cluster-files.ts';
 import { clusterText } from '#src/admin/setup/cluster-text.ts';
 import { addWitness, removeSelfFencing, removeWitness } from '#src/admin/setup/edit-witness.ts';
 import { agents } from '#src/agents/registry.ts';
-import { valid } from '#src/apps/cli/setup/ask.ts';
-import { good } from '#src/apps/cli/setup/change.ts';
+import { valid } from '#src/apps/cli/shared/ask.ts';
 import { loadConfig } from '#src/config/load.ts';
 
 const [WITNESS, ROUTER] = ['10.0.0.9', '10.0.0.254'];

@@ -1,9 +1,9 @@
 /** Guests and disks that are created while the peer is fenced or has left, and their replication when it returns. */
 import { describe, expect, test } from 'vitest';
+import { type Access, requireDispensable } from '#src/admin/storage/access.ts';
 import type { DesignName } from '#src/admin/storage/designs/design.ts';
 import { success } from '#src/admin/storage/plan.ts';
 import { ControlError } from '#src/api/client-error.ts';
-import { type Access, requireDispensable } from '#src/apps/cli/storage/access.ts';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import { waitForNode } from '#src/apps/cli/storage/wait-for-node.ts';
 import type { Clock } from '#src/base/ports.ts';

@@ -1,7 +1,7 @@
 /** How a command logs in to a peer. */
 import { expect, test } from 'vitest';
+import { asRoot, logIn, loginsTo, SSH_FAILED } from '#src/admin/setup/login.ts';
 import type { NodeStatus } from '#src/api/types/status.ts';
-import { asRoot, logIn, loginsTo, SSH_FAILED } from '#src/apps/cli/setup/login.ts';
 import { HostError } from '#src/base/ports.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 

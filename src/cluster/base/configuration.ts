@@ -47,16 +47,6 @@ export interface ConfigurationSource {
   readonly path: string;
 }
 
-/** Abbreviates a digest for display. */
-export function shortDigest(digest: string): string {
-  return digest.slice(0, 12);
-}
-
-/** Formats a version as `version 9 (0123456789ab)`. The digest distinguishes files with the same version number. */
-export function nameOf({ config, digest }: Configuration): string {
-  return `version ${config.version} (${shortDigest(digest)})`;
-}
-
 export interface ConfigName {
   readonly version: number;
   readonly digest: string;

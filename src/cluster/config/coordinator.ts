@@ -8,20 +8,16 @@ import type { ConfigNodeCheck, ConfigPushResult } from '#src/api/types/config-re
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import { type Cancel, type Millis, pause } from '#src/base/ports.ts';
 import { MOST_ADDED_SERVICES, TOO_LONG_HINT, tooLong } from '#src/base/size.ts';
-import {
-  type Configuration,
-  type ConfigurationSource,
-  nameOf,
-  shortDigest,
-  type TextToCheck,
-} from '#src/cluster/base/configuration.ts';
+import type { Configuration, ConfigurationSource, TextToCheck } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
   CONFIG_KEY,
   CONFIG_RECORD,
   type ConfigRecord,
   configRecord,
+  nameOf,
   pendingChange,
+  shortDigest,
 } from '#src/cluster/ledger/config-record.ts';
 import { isServiceKey, serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Advice } from '#src/conditions/advise.ts';

@@ -1,10 +1,11 @@
 /** Reloads the configuration and the keys of a running daemon, and restarts the daemon. */
 
 import type { ConfigPushResult, ReloadResult, RestartResult } from '#src/api/types/config-results.ts';
-import { type Configuration, nameOf } from '#src/cluster/base/configuration.ts';
+import type { Configuration } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
+import { nameOf } from '#src/cluster/ledger/config-record.ts';
 import { keysOfPeers, peersCutOffBy, rotationObjections } from '#src/membership/key-rotation.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 

@@ -4,14 +4,13 @@
  */
 import { HostError } from '#src/base/ports.ts';
 import { MASK } from '#src/base/secrets/secret-parts.ts';
-import type { ConfigName } from '#src/cluster/base/configuration.ts';
-import {
-  type Configuration,
-  type ConfigurationSource,
-  nameOf,
-  type ReadFile,
-  shortDigest,
+import type {
+  ConfigName,
+  Configuration,
+  ConfigurationSource,
+  ReadFile,
 } from '#src/cluster/base/configuration.ts';
+import { nameOf, shortDigest } from '#src/cluster/ledger/config-record.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';

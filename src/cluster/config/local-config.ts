@@ -5,15 +5,9 @@
  */
 import { HostError, type Millis, pause } from '#src/base/ports.ts';
 import type { ConfigVersions } from '#src/cluster/base/call-schemas.ts';
-import {
-  type Configuration,
-  type ConfigurationSource,
-  nameOf,
-  type ReadFile,
-  shortDigest,
-} from '#src/cluster/base/configuration.ts';
+import type { Configuration, ConfigurationSource, ReadFile } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { type ConfigRecord, configRecord } from '#src/cluster/ledger/config-record.ts';
+import { type ConfigRecord, configRecord, nameOf, shortDigest } from '#src/cluster/ledger/config-record.ts';
 import { isReweighted } from '#src/config/membership/pair.ts';
 import { hasSpareWitness } from '#src/config/membership/quorum.ts';
 import type { ClusterConfig } from '#src/config/model.ts';

@@ -8,7 +8,8 @@ import type { ConfigPushCommand } from '#src/api/types/commands.ts';
 import type { ConfigPushResult } from '#src/api/types/config-results.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import type { HistoryEntry } from '#src/cluster/base/config-history.ts';
-import { type ConfigurationSource, nameOf } from '#src/cluster/base/configuration.ts';
+import type { ConfigurationSource } from '#src/cluster/base/configuration.ts';
+import { nameOf } from '#src/cluster/ledger/config-record.ts';
 import type { LocalConfig } from './local-config.ts';
 import { restartObjections } from './restart-parts.ts';
 

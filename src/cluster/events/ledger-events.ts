@@ -1,10 +1,14 @@
 /** Derives events from the differences between two ledger states, so that every member reports the same events. */
 
-import { shortDigest } from '#src/cluster/base/configuration.ts';
 import type { EventFields, EventLog } from '#src/cluster/base/event-log.ts';
 import { numberedLine } from '#src/cluster/base/rgmanager-messages.ts';
 import { letInNode } from '#src/cluster/fencing/fence-loop.ts';
-import { CONFIG_KEY, CONFIG_RECORD, type ConfigRecord } from '#src/cluster/ledger/config-record.ts';
+import {
+  CONFIG_KEY,
+  CONFIG_RECORD,
+  type ConfigRecord,
+  shortDigest,
+} from '#src/cluster/ledger/config-record.ts';
 import {
   byWhom,
   DIRECTIVE_RECORD,

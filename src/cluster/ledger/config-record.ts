@@ -4,6 +4,7 @@
  */
 
 import type { HistoryEntry } from '#src/cluster/base/config-history.ts';
+import type { Configuration } from '#src/cluster/base/configuration.ts';
 import type { Acceptance } from '#src/membership/agreement.ts';
 import { compareStamps } from '#src/membership/epoch.ts';
 import type { Ledger, LedgerRecord } from '#src/membership/types.ts';
@@ -76,4 +77,14 @@ function compare(a: LedgerRecord, b: LedgerRecord): number {
   if (CONFIG_RECORD.isInvalid(a.value) || CONFIG_RECORD.isInvalid(b.value))
     return compareStamps(a.stamp, b.stamp) || version(a) - version(b);
   return version(a) - version(b) || compareStamps(a.stamp, b.stamp);
+}
+
+/** Abbreviates a digest for display. */
+export function shortDigest(digest: string): string {
+  return digest.slice(0, 12);
+}
+
+/** Formats a version as `version 9 (0123456789ab)`. The digest distinguishes files with the same version number. */
+export function nameOf({ config, digest }: Configuration): string {
+  return `version ${config.version} (${shortDigest(digest)})`;
 }

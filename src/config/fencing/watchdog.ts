@@ -1,10 +1,11 @@
-/** `<watchdog>`, and checks for nodes that are fenced by their own watchdog (`<method name="self">`). */
+/** `<watchdog>`, `<bmc_timer>`, and checks for nodes that are fenced by their own watchdog (`<method name="self">`). */
 import { formatDuration } from '#src/base/duration.ts';
 import type { Millis } from '#src/base/ports.ts';
+import { BMC_TIMER, IPMI_DEVICE } from '#src/config/grammar/watchdog.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { DEFAULT_DEADTIME, DEFAULT_WATCHDOG, SLOW_WATCHDOG } from '../defaults.ts';
 import { WATCHDOG } from '../grammar/watchdog.ts';
-import type { HeartbeatConfig, NodeConfig, QuorumConfig, WatchdogConfig } from '../model.ts';
+import type { BmcTimerConfig, HeartbeatConfig, NodeConfig, QuorumConfig, WatchdogConfig } from '../model.ts';
 import { readAttributes } from '../reading/attributes.ts';
 import { expectNoChildren } from '../reading/children.ts';
 import type { Problems } from '../reading/problems.ts';
@@ -108,3 +109,20 @@ function selfMethods(cluster: XmlElement): readonly XmlElement[] {
 
 /** The method that needs no device, because the node's own watchdog resets it. */
 export const SELF_METHOD = 'self';
+
+export function readBmcTimer(
+  element: XmlElement | undefined,
+  problems: Problems,
+): BmcTimerConfig | undefined {
+  if (element === undefined) return undefined;
+  const attributes = readAttributes(element, '<bmc_timer>', problems, BMC_TIMER);
+  const device = attributes.text('device') ?? IPMI_DEVICE;
+  if (!device.startsWith('/'))
+    attributes.wrong('device', `device must be an absolute path, not "${device}"`, IPMI_DEVICE);
+  // Opening a watchdog device would start a timer that resets the host.
+  else if (device.startsWith('/dev/watchdog'))
+    attributes.wrong('device', `device must be an IPMI device, not the watchdog ${device}`, IPMI_DEVICE);
+  attributes.finish();
+  expectNoChildren(element, problems);
+  return { device };
+}

@@ -1,12 +1,11 @@
 /** The grammar of the whole file, from `<cluster>` down. */
 import { BACKUP } from './backup.ts';
-import { BMC_TIMER } from './bmc-timer.ts';
 import { CMAN, HEARTBEAT, WITNESS } from './links.ts';
 import { CLUSTERNODES, FENCE_DAEMON, FENCEDEVICES } from './nodes.ts';
 import { ALERT, NOTIFY } from './notify.ts';
 import { element, ignoring, integer, must, NAME, stands } from './rules.ts';
 import { RM } from './services.ts';
-import { WATCHDOG } from './watchdog.ts';
+import { BMC_TIMER, WATCHDOG } from './watchdog.ts';
 
 const OWN = 'Picket handles this automatically';
 const OPENAIS = 'it applied only to openais';

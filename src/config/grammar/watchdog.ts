@@ -1,5 +1,16 @@
-/** The grammar of `<watchdog>`: the device that resets an unhealthy node. */
+/** The grammar of `<watchdog>`, which resets an unhealthy node, and of `<bmc_timer>`. */
 import { element, may, PATH, time } from './rules.ts';
+
+export const IPMI_DEVICE = '/dev/ipmi0';
+
+/** The BMC timer is used only as evidence of a crash. */
+export const BMC_TIMER = element({
+  device: may(
+    PATH,
+    "The kernel's IPMI device in /dev on each node, which `ipmi_devintf` provides.",
+    IPMI_DEVICE,
+  ),
+});
 
 const SECOND = 1000;
 const HOUR = 3600 * SECOND;

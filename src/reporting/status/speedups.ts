@@ -1,7 +1,7 @@
 /** Finds the settings that would shorten a failover, by estimating its time with each of them. */
 import type { FailureKind, Speedup } from '#src/api/types/fencing-status.ts';
 import type { Millis } from '#src/base/ports.ts';
-import { IPMI_DEVICE } from '#src/config/grammar/bmc-timer.ts';
+import { IPMI_DEVICE } from '#src/config/grammar/watchdog.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { canReadTimer } from '#src/fencing/agents/device-list.ts';
 import { compatibleDriver } from '#src/fencing/drivers/select.ts';

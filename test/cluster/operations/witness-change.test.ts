@@ -1,7 +1,7 @@
 /** The reference pair changes between the two-node rule and a witness, with the edits of `picket witness`. */
 import { expect, test } from 'vitest';
 import { addWitness, removeSelfFencing, removeWitness } from '#src/admin/setup/edit-witness.ts';
-import { valid } from '#src/apps/cli/setup/ask.ts';
+import { valid } from '#src/apps/cli/shared/ask.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { configText } from '#src/sim/daemon-run.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';

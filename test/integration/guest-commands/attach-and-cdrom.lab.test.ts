@@ -4,12 +4,12 @@
  */
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { good } from '#src/admin/setup/cluster-files.ts';
 import { mediaDirectory } from '#src/admin/storage/guest-media.ts';
 import { drivesOf } from '#src/admin/storage/managed-guest.ts';
 import { createNode, fail } from '#src/admin/storage/node.ts';
 import { execute } from '#src/admin/storage/plan.ts';
 import { createControlClient } from '#src/api/client.ts';
-import { good } from '#src/apps/cli/setup/change.ts';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createRandom } from '#src/host/random.ts';

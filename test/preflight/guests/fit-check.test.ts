@@ -1,6 +1,6 @@
 /** The check of a guest accepts every route that its migration would use. */
 import { expect, test } from 'vitest';
-import { good } from '#src/apps/cli/setup/change.ts';
+import { good } from '#src/admin/setup/cluster-files.ts';
 import type { Command } from '#src/base/ports.ts';
 import { createMigrationWatch } from '#src/cluster/guests/migration-watch.ts';
 import { createClock } from '#src/host/clock.ts';

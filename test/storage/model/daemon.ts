@@ -1,8 +1,9 @@
 /** A stand-in for picketd and its API. Services start immediately, and guests run on the first node. */
+
+import { good } from '#src/admin/setup/cluster-files.ts';
 import type { Cluster } from '#src/admin/storage/node.ts';
 import type { DrbdUseDataCommand } from '#src/api/types/commands.ts';
 import type { GuestAddCommand, GuestEditCommand } from '#src/api/types/guest-commands.ts';
-import { good } from '#src/apps/cli/setup/change.ts';
 import { addGuest } from '#src/config/edit/add-guest.ts';
 import { SNAPSHOT_SERVICE } from '#src/config/edit/held-guests.ts';
 import { guestsOf } from '#src/config/guests.ts';

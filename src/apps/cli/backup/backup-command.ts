@@ -5,6 +5,7 @@ import { createBackupReporter, reportMisconfigured } from '#src/admin/backup/rep
 import { restoreCommand } from '#src/admin/backup/restore/repetition.ts';
 import { pruneOn, whenTargetHangs } from '#src/admin/backup/run/conclusion.ts';
 import { distribute, type SaveGuest } from '#src/admin/backup/run/distribution.ts';
+import { runSettings, type SettingOptions, selectGuests } from '#src/admin/backup/run/settings.ts';
 import { isPackagedUnit, markReporting } from '#src/admin/backup/run/unit-result.ts';
 import type { Listener, Worker } from '#src/admin/backup/run/worker.ts';
 import { createWorkers } from '#src/admin/backup/run/workers.ts';
@@ -13,6 +14,7 @@ import { readSettings, SERVICE } from '#src/admin/backup/settings.ts';
 import { createSourcePorts } from '#src/admin/backup/source/ports.ts';
 import { removeOldScratch } from '#src/admin/backup/source/scratch.ts';
 import { VERIFICATION_SHARE } from '#src/admin/backup/verification/rotation.ts';
+import { good } from '#src/admin/setup/cluster-files.ts';
 import { fail } from '#src/admin/storage/node.ts';
 import { sizeText } from '#src/admin/storage/values.ts';
 import type { ControlClient } from '#src/api/client.ts';
@@ -25,12 +27,10 @@ import { heldGuests } from '#src/config/edit/held-guests.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorCode } from '#src/host/host-error.ts';
-import { good } from '../setup/change.ts';
 import { CliError } from '../shared/run.ts';
 import { socketPath } from '../shared/socket-path.ts';
 import { print, printError } from '../shared/terminal.ts';
 import { openWorker } from './helper-login.ts';
-import { runSettings, type SettingOptions, selectGuests } from './run-settings.ts';
 
 export interface BackupOptions extends SettingOptions {
   readonly all?: boolean;

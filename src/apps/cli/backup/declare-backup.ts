@@ -1,10 +1,13 @@
-/** Declares `picket guest backup` and `picket guest schedule`. */
+/** Declares `picket guest backup`, `schedule`, `list-backups` and `verify-backups`. */
 import { type Command, Option } from 'commander';
+import type { ScheduleOptions } from '#src/admin/backup/schedule-settings.ts';
 import { CliError } from '../shared/run.ts';
 import { type End, subcommand } from '../shared/subcommand.ts';
 import { planned, repeated } from '../storage/options.ts';
 import type { BackupOptions } from './backup-command.ts';
-import type { ScheduleOptions } from './schedule-settings.ts';
+import type { CatalogOptions } from './catalog-commands.ts';
+
+const FROM = 'directory on this node, or restic:REPOSITORY (default: the target of the schedule)';
 
 const EITHER = 'specify either the names of guests or --all';
 
@@ -108,4 +111,34 @@ function withSettings(command: Command): Command {
       'keep only these backups of each guest: a number, or rules such as daily=7,weekly=4',
     )
     .option('--after <command>', 'run this shell command after the backups, unless all of them failed');
+}
+
+/** `guest` must already be declared. */
+export function declareCatalog(program: Command, end: End): void {
+  const guest = program.commands.find((one) => one.name() === 'guest') ?? program;
+  subcommand(
+    guest,
+    'list-backups [name...]',
+    'list the backups of all guests, or of these',
+    'guest list-backups web0',
+  )
+    .option('--from <target>', FROM)
+    .action(async (names: readonly string[], options: CatalogOptions, command: Command) => {
+      const { listBackups } = await import('./catalog-commands.ts');
+      await end(command, (client) => listBackups(client, names, options));
+    });
+
+  subcommand(
+    guest,
+    'verify-backups',
+    'read the newest backup of each guest, and verify its checksums',
+    'guest verify-backups --from /mnt/backup',
+  )
+    .argument('[source...]', 'name of a guest, or a backup as for guest restore')
+    .option('--from <target>', FROM)
+    .option('--all', 'also verify the older backups')
+    .action(async (sources: readonly string[], options: CatalogOptions, command: Command) => {
+      const { verifyBackups } = await import('./catalog-commands.ts');
+      await end(command, (client) => verifyBackups(client, sources, options));
+    });
 }

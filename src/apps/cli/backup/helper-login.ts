@@ -2,12 +2,12 @@
 import { type Connection, connectHelper } from '#src/admin/backup/capture/connection.ts';
 import type { WorkerSettings } from '#src/admin/backup/run/protocol.ts';
 import { startWorker, type Worker } from '#src/admin/backup/run/worker.ts';
+import { asRoot, logIn, loginsTo, SSH_FAILED } from '#src/admin/setup/login.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { HostError, type Program } from '#src/base/ports.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
 import { commandFile } from '#src/host/installation.ts';
-import { asRoot, logIn, loginsTo, SSH_FAILED } from '../setup/login.ts';
 import { CliError } from '../shared/run.ts';
 
 /** As in picket-backup.service, the guests take priority. */

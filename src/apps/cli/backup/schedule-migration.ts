@@ -2,7 +2,9 @@
 import { type LegacySettings, legacySettings, TIMER_LINK } from '#src/admin/backup/legacy-settings.ts';
 import { openStore } from '#src/admin/backup/open.ts';
 import { localTimeZone } from '#src/admin/backup/schedule.ts';
+import { withSecrets } from '#src/admin/backup/schedule-settings.ts';
 import { readIfPresent } from '#src/admin/backup/stored-schedule.ts';
+import { good } from '#src/admin/setup/cluster-files.ts';
 import { type Cluster, fail, type Node } from '#src/admin/storage/node.ts';
 import { settled } from '#src/admin/storage/plan.ts';
 import { requireOk } from '#src/admin/storage/services.ts';
@@ -14,9 +16,7 @@ import { BACKUP_SETTINGS } from '#src/config/backup-recipes.ts';
 import { withBackup } from '#src/config/edit/backup.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { BackupConfig, ClusterConfig } from '#src/config/model.ts';
-import { good } from '../setup/change.ts';
 import { withCluster } from '../storage/connect.ts';
-import { withSecrets } from './schedule-settings.ts';
 
 export interface LegacySchedule extends LegacySettings {
   readonly node: string;

@@ -5,6 +5,12 @@ import { requireNothingExpired } from '#src/admin/backup/retention/default-polic
 import { parsePolicy } from '#src/admin/backup/retention/policy.ts';
 import { currentPeriod, localTimeZone } from '#src/admin/backup/schedule.ts';
 import {
+  changedSettings,
+  guestsToOmit,
+  type ScheduleOptions,
+  withSecrets,
+} from '#src/admin/backup/schedule-settings.ts';
+import {
   environmentOf,
   localPath,
   parseIncremental,
@@ -25,7 +31,6 @@ import { BACKUP_SETTINGS } from '#src/config/backup-recipes.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { BackupConfig } from '#src/config/model.ts';
 import { differingNodes, editableConfig, legacySchedules, unlistedGuests } from './schedule-migration.ts';
-import { changedSettings, guestsToOmit, type ScheduleOptions, withSecrets } from './schedule-settings.ts';
 
 const RESUME =
   'No backups are scheduled. The backups and the settings are kept; to resume, run: picket guest schedule';

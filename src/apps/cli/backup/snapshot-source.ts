@@ -2,8 +2,8 @@
 import { type CaptureDeps, withExport } from '#src/admin/backup/capture/capture.ts';
 import { configuredScratch } from '#src/admin/backup/settings.ts';
 import type { SnapshotSource } from '#src/admin/backup/snapshot/take.ts';
+import { good } from '#src/admin/setup/cluster-files.ts';
 import type { Cluster } from '#src/admin/storage/node.ts';
-import { good } from '../setup/change.ts';
 import { printError } from '../shared/terminal.ts';
 import { connectTo } from './helper-login.ts';
 

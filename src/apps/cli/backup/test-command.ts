@@ -1,14 +1,14 @@
 /** `picket backup-helper --test`: verifies that this node can perform a scheduled run with the settings on standard input. */
 import { runProgram } from '#src/admin/backup/programs.ts';
+import { runSettings } from '#src/admin/backup/run/settings.ts';
 import { environmentOf } from '#src/admin/backup/settings.ts';
+import { good } from '#src/admin/setup/cluster-files.ts';
 import { type ControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
 import type { Variables } from '#src/base/environment-file.ts';
 import type { BackupConfig } from '#src/config/model.ts';
 import { errorCode } from '#src/host/host-error.ts';
-import { good } from '../setup/change.ts';
 import { CliError } from '../shared/run.ts';
 import { openWorker } from './helper-login.ts';
-import { runSettings } from './run-settings.ts';
 
 export async function testSettings(client: ControlClient): Promise<number> {
   // A node with version 0.3.0 passes the settings in the environment.

@@ -21,13 +21,13 @@ import { reportDamage } from '#src/admin/backup/verification/damage.ts';
 import { saveVerified } from '#src/admin/backup/verification/replacement.ts';
 import { verifyInTurn } from '#src/admin/backup/verification/rotation.ts';
 import { createVerifier, type Verifier } from '#src/admin/backup/verification/verifier.ts';
+import { good } from '#src/admin/setup/cluster-files.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { retryTemporary } from '#src/api/client-error.ts';
 import { errorMessage, type Millis, pause } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorCode } from '#src/host/host-error.ts';
 import { sendReply, serveRequests } from '#src/host/remote/json-lines.ts';
-import { good } from '../setup/change.ts';
 import { CliError } from '../shared/run.ts';
 import { connectTo } from './helper-login.ts';
 

@@ -1,11 +1,9 @@
 /** `picket fence` and `picket confirm-down`. Both can destroy data, so they ask for confirmation. */
-import { createInterface } from 'node:readline';
 import type { ControlClient } from '#src/api/client.ts';
+import { confirm } from '#src/apps/cli/shared/confirm.ts';
 import { type OutputOptions, report } from '../services/command.ts';
 import { requireNode } from '../shared/given-node.ts';
 import { withProgress } from '../shared/progress.ts';
-import { canceled, noTerminal } from '../shared/run.ts';
-import { printError } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 import { confirmDownWarning, fenceWarning } from './at-stake.ts';
 
@@ -49,34 +47,4 @@ export async function confirmDownCommand(
 export async function askForName(node: string, { yes }: AskOptions, warning: string): Promise<void> {
   if (yes === true) return;
   await confirm(warning, 'Type the node name to continue: ', (answer) => answer === node);
-}
-
-export async function askToContinue(plan: string, prompt: string): Promise<void> {
-  printError(plan);
-  if (!(await isConfirmed(prompt))) throw canceled();
-}
-
-export async function confirm(
-  text: string,
-  prompt: string,
-  accepts: (answer: string) => boolean,
-): Promise<void> {
-  printError(text);
-  if (!accepts(await question(prompt))) throw canceled();
-}
-
-export async function isConfirmed(prompt: string): Promise<boolean> {
-  return /^y(?:es)?$/i.test(await question(`${prompt} [y/N] `));
-}
-
-function question(text: string): Promise<string> {
-  if (!process.stdin.isTTY) throw noTerminal();
-  const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  return new Promise((resolve) => {
-    terminal.on('close', () => resolve(''));
-    terminal.question(text, (answer) => {
-      resolve(answer.trim());
-      terminal.close();
-    });
-  });
 }

@@ -32,7 +32,7 @@ async function test(
   try {
     status = await client.status();
   } catch (error) {
-    const { testWithoutDaemon } = await import('../setup/test-without-daemon.ts');
+    const { testWithoutDaemon } = await import('./test-without-daemon.ts');
     const found = await testWithoutDaemon(error, wanted);
     if (found === undefined) throw error;
     output('picketd is not running, so the devices were tested only from this host. No node was fenced');

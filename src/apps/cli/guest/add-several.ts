@@ -1,9 +1,9 @@
 /** `picket guest add` for several guests. */
 import type { ControlClient } from '#src/api/client.ts';
 import type { GuestAddResult, SeveralGuestsResult } from '#src/api/types/guest-results.ts';
+import { isConfirmed } from '#src/apps/cli/shared/confirm.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { parseFlag } from '#src/config/reading/attribute-values.ts';
-import { isConfirmed } from '../fencing/commands.ts';
 import { unchanged } from '../shared/if-needed.ts';
 import { CliError, canceled } from '../shared/run.ts';
 import { print, printError } from '../shared/terminal.ts';

@@ -2,10 +2,10 @@
 import type { ControlClient } from '#src/api/client.ts';
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import type { GuestAddResult } from '#src/api/types/guest-results.ts';
+import { isConfirmed } from '#src/apps/cli/shared/confirm.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { differingSettings } from '#src/config/services/guest-settings.ts';
-import { isConfirmed } from '../fencing/commands.ts';
 import { previewLines } from '../rolling/preview-text.ts';
 import { requireSame, unchanged } from '../shared/if-needed.ts';
 import { CliError, canceled } from '../shared/run.ts';

@@ -2,13 +2,13 @@
 import type { ControlClient } from '#src/api/client.ts';
 import type { GuestDefinition, GuestEditResult } from '#src/api/types/guest-results.ts';
 import type { StepResult } from '#src/api/types/rolling.ts';
+import { type Asker, terminalAsker } from '#src/apps/cli/shared/ask.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { decodeText } from '#src/base/xml/decode.ts';
 import type { Draft } from '#src/host/drafts.ts';
 import { createFiles } from '#src/host/files.ts';
 import { compareTexts, mergeTexts } from '#src/host/text-tools.ts';
 import { reportResult } from '../rolling/steps.ts';
-import { type Asker, terminalAsker } from '../setup/ask.ts';
 import { type ChangeOptions, confirmChange } from '../setup/change.ts';
 import { type Applied, chooseEditor, editDocument, unmerged } from '../shared/draft-editor.ts';
 import { CliError } from '../shared/run.ts';

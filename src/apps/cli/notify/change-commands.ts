@@ -1,7 +1,9 @@
 /** `picket notify add` and `picket notify remove`. */
 import type { Problem } from '#src/admin/setup/answers.ts';
-import { CLUSTER_FILE } from '#src/admin/setup/cluster-files.ts';
+import { CLUSTER_FILE, good } from '#src/admin/setup/cluster-files.ts';
 import { addAlert, removeAlert, updateAlert } from '#src/admin/setup/edit-alerts.ts';
+import { withoutSecrets } from '#src/admin/setup/fencing-summary.ts';
+import { withShells } from '#src/admin/setup/hosts.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { sameJson } from '#src/base/json.ts';
 import { MASK } from '#src/base/secrets/secret-parts.ts';
@@ -12,12 +14,9 @@ import {
   applyConfigText,
   type ChangeOptions,
   currentConfig,
-  good,
   isAgreed,
   type Standing,
 } from '../setup/change.ts';
-import { withoutSecrets } from '../setup/fencing-summary.ts';
-import { withShells } from '../setup/hosts.ts';
 import { createSetupPorts } from '../setup/ports.ts';
 import { readConfig } from '../shared/given-file.ts';
 import { unchanged } from '../shared/if-needed.ts';

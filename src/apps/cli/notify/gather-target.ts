@@ -1,7 +1,7 @@
 /** Collects the attributes of a new `<alert>` from the arguments, files and prompts. The parser validates them. */
 import type { Problem } from '#src/admin/setup/answers.ts';
+import { askFor, valid } from '#src/apps/cli/shared/ask.ts';
 import { readAddresses, unusedName } from '#src/config/alerts.ts';
-import { askFor, valid } from '../setup/ask.ts';
 import type { SetupPorts } from '../setup/ports.ts';
 import { CliError } from '../shared/run.ts';
 

@@ -1,10 +1,11 @@
 /** `picket notify test`: has every daemon send a test to the targets, and shows the results. */
+
+import { good } from '#src/admin/setup/cluster-files.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import type { NotifyTestResult } from '#src/api/types/doctor.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { targetsOf } from '#src/config/alerts.ts';
 import { type Cell, columns } from '#src/views/columns.ts';
-import { good } from '../setup/change.ts';
 import { CliError } from '../shared/run.ts';
 import { palette, print, width } from '../shared/terminal.ts';
 import { NO_TARGETS, requireTarget } from './list-command.ts';

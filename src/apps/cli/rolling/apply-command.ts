@@ -2,12 +2,12 @@
 import type { ControlClient } from '#src/api/client.ts';
 import type { ConfigApplyResult, ConfigDocument } from '#src/api/types/config-results.ts';
 import type { StepResult } from '#src/api/types/rolling.ts';
+import { type Asker, terminalAsker } from '#src/apps/cli/shared/ask.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { listed } from '#src/conditions/format.ts';
 import { createFiles } from '#src/host/files.ts';
 import { compareTexts } from '#src/host/text-tools.ts';
 import { diffLines } from '../config/diff-text.ts';
-import { type Asker, terminalAsker } from '../setup/ask.ts';
 import { type ChangeOptions, confirmChange } from '../setup/change.ts';
 import type { Applied } from '../shared/draft-editor.ts';
 import { readConfig } from '../shared/given-file.ts';

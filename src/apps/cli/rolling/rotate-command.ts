@@ -1,8 +1,9 @@
 /** `picket key rotate`. The daemons replace the key on the nodes, and this command replaces it on the witness. */
+
+import { withShells } from '#src/admin/setup/hosts.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { listed } from '#src/conditions/format.ts';
 import { type ChangeOptions, confirmChange } from '../setup/change.ts';
-import { withShells } from '../setup/hosts.ts';
 import { createSetupPorts, type SetupPorts } from '../setup/ports.ts';
 import { print } from '../shared/terminal.ts';
 import { withOperation } from './operation.ts';

@@ -1,11 +1,11 @@
 /** Prompts once for the addresses and the login of all BMCs. Whatever remains open is asked for each BMC afterward. */
 import { isProblem, type Problem, readIp } from '#src/admin/setup/answers.ts';
+import type { GivenBmc } from '#src/admin/setup/detect-bmc.ts';
+import { type Detection, detectBmc } from '#src/admin/setup/detect-bmc.ts';
+import type { SetupHost } from '#src/admin/setup/hosts.ts';
+import { type Asker, askFor } from '#src/apps/cli/shared/ask.ts';
 import { listed } from '#src/conditions/format.ts';
-import { type Asker, askFor } from './ask.ts';
-import { type Detection, detectBmc } from './detect-bmc.ts';
 import type { FencingDeps } from './fencing-deps.ts';
-import type { GivenBmc } from './given-bmcs.ts';
-import type { SetupHost } from './hosts.ts';
 
 /** The address is `-` if the node has no BMC. */
 export interface KnownBmc extends GivenBmc {

@@ -7,12 +7,12 @@ import {
   persistDriver,
   type TimerDriver,
 } from '#src/admin/setup/bmc-watchdog.ts';
+import type { SetupHost } from '#src/admin/setup/hosts.ts';
 import type { Shell } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { findNode } from '#src/config/node-names.ts';
-import type { SetupHost } from './hosts.ts';
 
 export interface HostChange {
   readonly name: string;

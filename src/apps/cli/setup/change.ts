@@ -2,25 +2,22 @@
  * Changes an existing cluster.xml: shows the diff, asks for confirmation, and pushes the new version. If picketd is
  * down, the file is copied to the hosts instead.
  */
-import { CLUSTER_FILE } from '#src/admin/setup/cluster-files.ts';
+import { CLUSTER_FILE, good } from '#src/admin/setup/cluster-files.ts';
+import { reachHost, routeTo } from '#src/admin/setup/hosts.ts';
 import { type Placed, placeFiles } from '#src/admin/setup/place-files.ts';
-import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
+import { type Asker, agrees } from '#src/apps/cli/shared/ask.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import type { EditedText } from '#src/base/xml/edit.ts';
-import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { isSameHost } from '#src/config/node-names.ts';
-import { formatProblems } from '#src/config/reading/report.ts';
 import { createFiles } from '#src/host/files.ts';
 import { changeConfig } from '../config/commands.ts';
 import { readConfig } from '../shared/given-file.ts';
 import { readHostname } from '../shared/hostname.ts';
 import { CliError, canceled, noTerminal } from '../shared/run.ts';
 import { print, printError } from '../shared/terminal.ts';
-import { type Asker, agrees } from './ask.ts';
-import { reachHost, routeTo } from './hosts.ts';
 import type { SetupPorts } from './ports.ts';
 
 export interface ChangeOptions {
@@ -51,16 +48,6 @@ export async function currentConfig(client: ControlClient): Promise<Standing> {
     const text = await readConfig(files, CLUSTER_FILE);
     return { text, config: good(text), client: undefined };
   }
-}
-
-/** Parses the text, or throws a CliError that lists all of its errors. */
-export function good(text: string): ClusterConfig {
-  const { config, problems } = loadConfig(text, 'cluster.xml', agents);
-  if (config !== undefined) return config;
-  const errors = problems.filter(({ severity }) => severity === 'error');
-  throw new CliError(
-    `the resulting configuration is invalid:\n${formatProblems(errors).map(oneLine).join('\n')}`,
-  );
 }
 
 /**

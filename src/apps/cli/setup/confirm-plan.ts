@@ -1,8 +1,8 @@
 /** Shows the defaults of a new cluster in one summary, and prompts for the confirmation. */
 import type { Problem } from '#src/admin/setup/answers.ts';
 import type { ClusterAnswers } from '#src/admin/setup/cluster-text.ts';
+import { type Asker, askFor } from '#src/apps/cli/shared/ask.ts';
 import { listed } from '#src/conditions/format.ts';
-import { type Asker, askFor } from './ask.ts';
 
 type Decision = 'yes' | 'no' | 'change';
 

@@ -1,7 +1,7 @@
 /** What the setup of fence devices needs from the outside world. */
 import type { ReadMetadata } from '#src/admin/setup/device-options.ts';
 import type { Probe } from '#src/admin/setup/probe.ts';
-import type { Asker } from './ask.ts';
+import type { Asker } from '#src/apps/cli/shared/ask.ts';
 
 export interface FencingDeps {
   /** Undefined if the command is not interactive. */

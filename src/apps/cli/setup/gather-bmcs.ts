@@ -1,14 +1,15 @@
 /** Determines the BMC of each node, and tests it as soon as its settings are known. */
 import { type Problem, readIp } from '#src/admin/setup/answers.ts';
+import type { GivenBmc } from '#src/admin/setup/detect-bmc.ts';
+import { type Detection, detectBmc } from '#src/admin/setup/detect-bmc.ts';
+import type { SetupHost } from '#src/admin/setup/hosts.ts';
 import { type BmcAnswers, passwordFile } from '#src/admin/setup/node-fencing.ts';
 import { protocolOf } from '#src/admin/setup/protocols.ts';
+import { type Asker, agrees, askFor } from '#src/apps/cli/shared/ask.ts';
 import { CliError } from '../shared/run.ts';
-import { type Asker, agrees, askFor } from './ask.ts';
 import { askForAllBmcs, type KnownBmc } from './ask-all-bmcs.ts';
-import { type Detection, detectBmc } from './detect-bmc.ts';
 import type { FencingDeps } from './fencing-deps.ts';
-import { type GivenBmc, givenBmcs } from './given-bmcs.ts';
-import type { SetupHost } from './hosts.ts';
+import { givenBmcs } from './given-bmcs.ts';
 import type { FencingOptions } from './options.ts';
 import { trusted, workingMethods } from './test-bmc.ts';
 

@@ -2,19 +2,19 @@
 import type { Problem } from '#src/admin/setup/answers.ts';
 import type { NodeAnswers } from '#src/admin/setup/cluster-text.ts';
 import { hasSelfMethod } from '#src/admin/setup/edit-quorum.ts';
+import type { SetupHost, Witness } from '#src/admin/setup/hosts.ts';
 import type { NodeFencing } from '#src/admin/setup/node-fencing.ts';
 import { deriveQuorum } from '#src/admin/setup/quorum-settings.ts';
+import { chooseSelfFencing } from '#src/admin/setup/self-fencing.ts';
 import { checkSelfWatchdog } from '#src/admin/setup/self-watchdog.ts';
+import { type Asker, askFor } from '#src/apps/cli/shared/ask.ts';
 import { DEFAULT_DEVICE } from '#src/config/fencing/watchdog.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { CliError } from '../shared/run.ts';
-import { type Asker, askFor } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';
 import { gatherBmcs } from './gather-bmcs.ts';
 import { askForPdus, gatherPdus, givenWiring, hasNewPdu, type Outlets } from './gather-pdus.ts';
-import type { SetupHost, Witness } from './hosts.ts';
 import type { FencingOptions } from './options.ts';
-import { chooseSelfFencing } from './self-fencing.ts';
 
 interface Surroundings {
   /** The witness of a new cluster. */

@@ -8,10 +8,10 @@ import {
 } from '#src/admin/setup/answers.ts';
 import { readDeviceOption } from '#src/admin/setup/device-options.ts';
 import type { Outlet, PduAnswers } from '#src/admin/setup/node-fencing.ts';
+import { type Asker, agrees, askFor, valid } from '#src/apps/cli/shared/ask.ts';
 import { canonicalIp } from '#src/base/address.ts';
 import type { ClusterConfig, FenceDevice } from '#src/config/model.ts';
 import { CliError } from '../shared/run.ts';
-import { type Asker, agrees, askFor, valid } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';
 import { attributesByAgent } from './given-attributes.ts';
 import { withNodeNames } from './given-bmcs.ts';

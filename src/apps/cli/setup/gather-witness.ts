@@ -2,21 +2,6 @@
 import { type GivenHost, readHost } from '#src/admin/setup/answers.ts';
 import { CLUSTER_FILE, KEY_FILE } from '#src/admin/setup/cluster-files.ts';
 import { readFacts } from '#src/admin/setup/facts.ts';
-import { fetchFiles } from '#src/admin/setup/place-files.ts';
-import {
-  FORGET_CLUSTER,
-  guestWith,
-  keysIn,
-  readWitnessFacts,
-  type WitnessFacts,
-} from '#src/admin/setup/witness-host.ts';
-import { HostError } from '#src/base/ports.ts';
-import type { Key } from '#src/config/key-file.ts';
-import { isSameHost } from '#src/config/node-names.ts';
-import { fitsKeys } from '#src/wire/witness-key-file.ts';
-import { CliError } from '../shared/run.ts';
-import { askFor, valid } from './ask.ts';
-import type { FencingDeps } from './fencing-deps.ts';
 import {
   type OpenShell,
   type ReadyWitness,
@@ -24,9 +9,24 @@ import {
   type SetupHost,
   type Witness,
   type WitnessObstacle,
-} from './hosts.ts';
+} from '#src/admin/setup/hosts.ts';
+import { fetchFiles } from '#src/admin/setup/place-files.ts';
+import { has, type Plan } from '#src/admin/setup/plan.ts';
+import {
+  FORGET_CLUSTER,
+  guestWith,
+  keysIn,
+  readWitnessFacts,
+  type WitnessFacts,
+} from '#src/admin/setup/witness-host.ts';
+import { askFor, valid } from '#src/apps/cli/shared/ask.ts';
+import { HostError } from '#src/base/ports.ts';
+import type { Key } from '#src/config/key-file.ts';
+import { isSameHost } from '#src/config/node-names.ts';
+import { fitsKeys } from '#src/wire/witness-key-file.ts';
+import { CliError } from '../shared/run.ts';
+import type { FencingDeps } from './fencing-deps.ts';
 import type { InitOptions } from './options.ts';
-import { has, type Plan } from './plan.ts';
 
 export interface WitnessedCluster {
   readonly nodes: readonly SetupHost[];

@@ -8,6 +8,7 @@ import {
   readName,
 } from '#src/admin/setup/answers.ts';
 import type { ClusterAnswers, NodeAnswers } from '#src/admin/setup/cluster-text.ts';
+import { type OpenShell, reachHost, type SetupHost, type Witness } from '#src/admin/setup/hosts.ts';
 import {
   commonRouter,
   heartbeatNetworks,
@@ -15,13 +16,12 @@ import {
   type SharedNetwork,
 } from '#src/admin/setup/networks.ts';
 import { deriveQuorum } from '#src/admin/setup/quorum-settings.ts';
+import { type Asker, askFor, valid } from '#src/apps/cli/shared/ask.ts';
 import { listed } from '#src/conditions/format.ts';
 import { readAddresses } from '#src/config/alerts.ts';
 import { CliError } from '../shared/run.ts';
-import { type Asker, askFor, valid } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';
 import { gatherFencing } from './gather-fencing.ts';
-import { type OpenShell, reachHost, type SetupHost, type Witness } from './hosts.ts';
 import type { InitOptions } from './options.ts';
 
 export interface GatherDeps extends FencingDeps {

@@ -2,9 +2,9 @@
 import { checkDeviceOption, type DeviceOption, isSupported } from '#src/admin/setup/device-options.ts';
 import type { Attributes } from '#src/admin/setup/node-fencing.ts';
 import { protocolOf } from '#src/admin/setup/protocols.ts';
+import { valid } from '#src/apps/cli/shared/ask.ts';
 import { isSecretName } from '#src/base/secrets/secret-parts.ts';
 import { CliError } from '../shared/run.ts';
-import { valid } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';
 
 /**

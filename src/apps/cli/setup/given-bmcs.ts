@@ -1,25 +1,14 @@
 /** Reads each node's BMC settings from the options and from its host. */
 import { perNode, readAgent, readIp } from '#src/admin/setup/answers.ts';
+import type { GivenBmc } from '#src/admin/setup/detect-bmc.ts';
 import { readDeviceOption } from '#src/admin/setup/device-options.ts';
-import type { Attributes } from '#src/admin/setup/node-fencing.ts';
+import type { SetupHost } from '#src/admin/setup/hosts.ts';
 import { PROTOCOLS } from '#src/admin/setup/protocols.ts';
+import { valid } from '#src/apps/cli/shared/ask.ts';
 import { CliError } from '../shared/run.ts';
-import { valid } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';
 import { attributesByAgent } from './given-attributes.ts';
-import type { SetupHost } from './hosts.ts';
 import type { FencingOptions } from './options.ts';
-
-export interface GivenBmc {
-  readonly host: SetupHost;
-  /** Undefined if the protocols must be detected. */
-  readonly agent: string | undefined;
-  readonly ip: string | undefined;
-  readonly user: string | undefined;
-  readonly password: string | undefined;
-  /** The attributes from `--bmc-option`, by agent. */
-  readonly attributes: ReadonlyMap<string, Attributes>;
-}
 
 export async function givenBmcs(
   { bmc = [], bmcAgent = [], bmcUser = [], bmcPasswordFile = [], bmcOption = [] }: FencingOptions,

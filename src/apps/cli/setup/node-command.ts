@@ -1,8 +1,10 @@
 /** `picket node add|remove`: prepares the hosts over SSH, and then performs the steps of `picket config apply`. */
 import { isProblem, readHost } from '#src/admin/setup/answers.ts';
 import type { TimerDriver } from '#src/admin/setup/bmc-watchdog.ts';
-import { CLUSTER_FILE, supportingFiles } from '#src/admin/setup/cluster-files.ts';
+import { CLUSTER_FILE, good, supportingFiles } from '#src/admin/setup/cluster-files.ts';
 import { addNode, removeNode } from '#src/admin/setup/edit-nodes.ts';
+import { fencingSummary, powerLossLines, withoutSecrets } from '#src/admin/setup/fencing-summary.ts';
+import { holdersOn, reachHost, routeTo, type SetupHost, withShells } from '#src/admin/setup/hosts.ts';
 import { PATH_LINE, readInventory } from '#src/admin/setup/inventory.ts';
 import { commonRouter, heartbeatNetworks } from '#src/admin/setup/networks.ts';
 import { passwordFiles } from '#src/admin/setup/node-fencing.ts';
@@ -15,6 +17,7 @@ import { planLines } from '#src/apps/cli/rolling/apply-command.ts';
 import { type Operation, withOperation } from '#src/apps/cli/rolling/operation.ts';
 import { previewLines } from '#src/apps/cli/rolling/preview-text.ts';
 import { refusalText, reportResult, runSteps } from '#src/apps/cli/rolling/steps.ts';
+import { valid } from '#src/apps/cli/shared/ask.ts';
 import { readConfig } from '#src/apps/cli/shared/given-file.ts';
 import { readHostname } from '#src/apps/cli/shared/hostname.ts';
 import { CliError } from '#src/apps/cli/shared/run.ts';
@@ -38,14 +41,11 @@ import {
   removalRefusal,
 } from '#src/preflight/drbd/stranded-copies.ts';
 import { unchanged } from '../shared/if-needed.ts';
-import { valid } from './ask.ts';
+import { awaitMembers } from './await-members.ts';
 import { applyBmcWatchdogs, planBmcWatchdogs, timerDriverOf } from './bmc-watchdogs.ts';
-import { type ChangeOptions, currentConfig, good, isAgreed, type Standing } from './change.ts';
-import { fencingSummary, powerLossLines, withoutSecrets } from './fencing-summary.ts';
-import { awaitMembers } from './finish.ts';
+import { type ChangeOptions, currentConfig, isAgreed, type Standing } from './change.ts';
 import { joinHost } from './gather.ts';
 import { gatherFencing } from './gather-fencing.ts';
-import { holdersOn, reachHost, routeTo, type SetupHost, withShells } from './hosts.ts';
 import { ignoredOptionLines } from './ignored-options.ts';
 import type { FencingOptions } from './options.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';

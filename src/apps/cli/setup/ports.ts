@@ -1,7 +1,9 @@
 /** External access for the setup commands: shells on the hosts, local fence agents and the terminal. */
 import { metadataReader } from '#src/admin/setup/device-options.ts';
+import { openRootShell } from '#src/admin/setup/login.ts';
 import { localProbe, type Probe } from '#src/admin/setup/probe.ts';
 import { type TryPorts, testFromHere } from '#src/admin/setup/try-device.ts';
+import { terminalAsker } from '#src/apps/cli/shared/ask.ts';
 import { NO_LOG, type Random } from '#src/base/ports.ts';
 import { readTextFile } from '#src/base/text-file.ts';
 import { createClock } from '#src/host/clock.ts';
@@ -12,9 +14,7 @@ import { createHttps } from '#src/host/https.ts';
 import { createRandom } from '#src/host/random.ts';
 import { CliError } from '../shared/run.ts';
 import { printError } from '../shared/terminal.ts';
-import { terminalAsker } from './ask.ts';
 import type { GatherDeps } from './gather.ts';
-import { openRootShell } from './login.ts';
 
 export interface SetupPorts extends GatherDeps {
   readonly random: Random;

@@ -1,4 +1,7 @@
 /** `picket service add`: adds a common kind of service as described in docs/agents.md, after checking the hosts. */
+
+import { good } from '#src/admin/setup/cluster-files.ts';
+import { holdersOn, type OpenShell, withShells } from '#src/admin/setup/hosts.ts';
 import { PATH_LINE } from '#src/admin/setup/inventory.ts';
 import { offersOf } from '#src/admin/setup/offers.ts';
 import { type ServiceParts, serviceLines } from '#src/admin/setup/service.ts';
@@ -9,6 +12,7 @@ import { problemsHere } from '#src/apps/cli/config/check-host.ts';
 import { guestAddCommand } from '#src/apps/cli/guest/add.ts';
 import { previewLines } from '#src/apps/cli/rolling/preview-text.ts';
 import { refusalText, runSteps } from '#src/apps/cli/rolling/steps.ts';
+import { askFor } from '#src/apps/cli/shared/ask.ts';
 import { readHostname } from '#src/apps/cli/shared/hostname.ts';
 import { CliError } from '#src/apps/cli/shared/run.ts';
 import { print } from '#src/apps/cli/shared/terminal.ts';
@@ -28,9 +32,7 @@ import { differingAttributes } from '#src/config/services/guest-settings.ts';
 import { createFiles } from '#src/host/files.ts';
 import { missingLimit } from '#src/preflight/drbd/copy-nodes.ts';
 import { requireSame, unchanged } from '../shared/if-needed.ts';
-import { askFor } from './ask.ts';
-import { applyConfigText, currentConfig, good, isAgreed, type Standing } from './change.ts';
-import { holdersOn, type OpenShell, withShells } from './hosts.ts';
+import { applyConfigText, currentConfig, isAgreed, type Standing } from './change.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
 import { gatherParts, readKind, type ServiceOptions, serviceName } from './service-options.ts';
 

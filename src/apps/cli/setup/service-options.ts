@@ -8,8 +8,8 @@ import {
   type ServicePart,
   type ServiceParts,
 } from '#src/admin/setup/service.ts';
+import { type Asker, askFor, valid } from '#src/apps/cli/shared/ask.ts';
 import { CliError } from '../shared/run.ts';
-import { type Asker, askFor, valid } from './ask.ts';
 import type { ChangeOptions } from './change.ts';
 
 export interface ServiceOptions extends ChangeOptions {

@@ -1,4 +1,7 @@
 /** `picket service remove`: removes a service from cluster.xml, after showing the effect on its resources. */
+
+import { good } from '#src/admin/setup/cluster-files.ts';
+import { withShells } from '#src/admin/setup/hosts.ts';
 import { removeService } from '#src/admin/setup/remove-service.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { diffLines } from '#src/apps/cli/config/diff-text.ts';
@@ -7,8 +10,7 @@ import { print } from '#src/apps/cli/shared/terminal.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { noSuchService } from '#src/config/services/no-service.ts';
 import { unchanged } from '../shared/if-needed.ts';
-import { applyConfigText, type ChangeOptions, currentConfig, good, isAgreed } from './change.ts';
-import { withShells } from './hosts.ts';
+import { applyConfigText, type ChangeOptions, currentConfig, isAgreed } from './change.ts';
 import { createSetupPorts } from './ports.ts';
 
 /** Returns exit code 0 once the service is removed on all nodes. */

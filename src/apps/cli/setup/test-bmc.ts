@@ -1,9 +1,10 @@
 /** Confirms a BMC's certificate, and tests which of its protocols accept the login. */
+
+import type { Candidate } from '#src/admin/setup/detect-bmc.ts';
 import { type AgentSettings, type BmcAnswers, bmcAttributes } from '#src/admin/setup/node-fencing.ts';
 import type { Probe } from '#src/admin/setup/probe.ts';
 import { protocolOf, REDFISH } from '#src/admin/setup/protocols.ts';
-import { type Asker, agrees } from './ask.ts';
-import type { Candidate } from './detect-bmc.ts';
+import { type Asker, agrees } from '#src/apps/cli/shared/ask.ts';
 
 type Report = (text: string) => void;
 

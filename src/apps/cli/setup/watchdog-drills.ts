@@ -1,8 +1,11 @@
 /** Ends a setup command with the drills that self-fencing requires. It never resets a host that runs anything known. */
 import { hasSelfMethod } from '#src/admin/setup/edit-quorum.ts';
 import { readFacts } from '#src/admin/setup/facts.ts';
+import type { SetupHost } from '#src/admin/setup/hosts.ts';
 import { PATH_LINE } from '#src/admin/setup/inventory.ts';
+import { unarmedWatchdogs } from '#src/admin/setup/self-fencing.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { agrees } from '#src/apps/cli/shared/ask.ts';
 import { parseJson } from '#src/base/json.ts';
 import { HostError, type Millis, type Shell } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
@@ -11,10 +14,7 @@ import { commandLine } from '#src/conditions/step.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { commandFile } from '#src/host/installation.ts';
 import { STAND_IN } from '#src/libvirt/stand-in-name.ts';
-import { agrees } from './ask.ts';
-import type { SetupHost } from './hosts.ts';
 import type { SetupPorts } from './ports.ts';
-import { unarmedWatchdogs } from './self-fencing.ts';
 
 export interface DrillOptions {
   /** False with --no-drill. */

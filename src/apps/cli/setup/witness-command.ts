@@ -1,12 +1,20 @@
 /** `picket witness add|remove`: prepares the host of the witness over SSH, and performs the steps of `picket config apply`. */
 import { readHost } from '#src/admin/setup/answers.ts';
-import { CLUSTER_FILE } from '#src/admin/setup/cluster-files.ts';
+import { CLUSTER_FILE, good } from '#src/admin/setup/cluster-files.ts';
 import { hasSelfMethod } from '#src/admin/setup/edit-quorum.ts';
 import { addWitness, removeSelfFencing, removeWitness } from '#src/admin/setup/edit-witness.ts';
+import { reachNode, withShells } from '#src/admin/setup/hosts.ts';
 import { commonRouter } from '#src/admin/setup/networks.ts';
 import { fetchFiles } from '#src/admin/setup/place-files.ts';
 import { deriveQuorum } from '#src/admin/setup/quorum-settings.ts';
+import { chooseSelfFencing, unarmedWatchdogs } from '#src/admin/setup/self-fencing.ts';
 import { storeDestination } from '#src/admin/setup/ssh-destinations.ts';
+import {
+  nodesWithoutWitness,
+  silenceText,
+  startWitness,
+  witnessPlan,
+} from '#src/admin/setup/start-witness.ts';
 import { FORGET_CLUSTER, keysIn, uninstallWitness } from '#src/admin/setup/witness-host.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import type { ConfigDocument } from '#src/api/types/config-results.ts';
@@ -18,6 +26,7 @@ import {
   planLines,
 } from '#src/apps/cli/rolling/apply-command.ts';
 import { refusalText, reportResult } from '#src/apps/cli/rolling/steps.ts';
+import { valid } from '#src/apps/cli/shared/ask.ts';
 import { readHostname } from '#src/apps/cli/shared/hostname.ts';
 import { CliError } from '#src/apps/cli/shared/run.ts';
 import { print } from '#src/apps/cli/shared/terminal.ts';
@@ -29,13 +38,9 @@ import { DEFAULT_DEVICE } from '#src/config/fencing/watchdog.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { findNode, isSameHost } from '#src/config/node-names.ts';
 import { createFiles } from '#src/host/files.ts';
-import { valid } from './ask.ts';
-import { confirmChange, good } from './change.ts';
+import { confirmChange } from './change.ts';
 import { findConfiguredWitness, findWitness, type WitnessedCluster } from './gather-witness.ts';
-import { reachNode, withShells } from './hosts.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
-import { chooseSelfFencing, unarmedWatchdogs } from './self-fencing.ts';
-import { nodesWithoutWitness, silenceText, startWitness, witnessPlan } from './start-witness.ts';
 import { type DrillOptions, drillWatchdogs } from './watchdog-drills.ts';
 
 export interface WitnessOptions extends ApplyOptions, DrillOptions {

@@ -1,12 +1,11 @@
 /** `picket witness key`: writes the key for a witness that is set up manually. It needs no daemon. */
-import { CLUSTER_FILE, KEY_FILE } from '#src/admin/setup/cluster-files.ts';
+import { CLUSTER_FILE, good, KEY_FILE } from '#src/admin/setup/cluster-files.ts';
 import { readConfig } from '#src/apps/cli/shared/given-file.ts';
 import { CliError } from '#src/apps/cli/shared/run.ts';
 import { print } from '#src/apps/cli/shared/terminal.ts';
 import { loadKey } from '#src/config/key-file.ts';
 import { createFiles } from '#src/host/files.ts';
 import { witnessKeyText } from '#src/wire/witness-key-file.ts';
-import { good } from './change.ts';
 
 export interface WitnessKeyOptions {
   readonly json?: boolean;

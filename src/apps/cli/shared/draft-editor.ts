@@ -3,8 +3,8 @@ import type { StepResult } from '#src/api/types/rolling.ts';
 import { createDraft, type Draft, type DraftKind, findAbandonedDraft } from '#src/host/drafts.ts';
 import { runEditor } from '#src/host/text-tools.ts';
 import { refusalText, reportResult } from '../rolling/steps.ts';
-import { type Asker, agrees } from '../setup/ask.ts';
 import type { ChangeOptions } from '../setup/change.ts';
+import { type Asker, agrees } from './ask.ts';
 import { CliError } from './run.ts';
 import { printError } from './terminal.ts';
 

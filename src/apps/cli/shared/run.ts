@@ -1,20 +1,10 @@
 /** Runs a command and converts exceptions to a message and an exit code. Stack traces are shown only on request. */
 import { ControlError } from '#src/api/client-error.ts';
+import { CliError } from '#src/base/errors.ts';
 import { errorMessage, HostError } from '#src/base/ports.ts';
 import { printError } from './terminal.ts';
 
-/** An error that the user can fix, shown unchanged. `exitCode` is 1 for a failure and 2 for a usage error. */
-export class CliError extends Error {
-  override readonly name = 'CliError';
-  readonly exitCode: number;
-  /** The message without its remedy. */
-  readonly summary: string;
-  constructor(message: string, exitCode = 1, summary = message) {
-    super(message);
-    this.summary = summary;
-    this.exitCode = exitCode;
-  }
-}
+export { CliError };
 
 export function canceled(exitCode = 1): CliError {
   return new CliError('canceled; nothing was changed', exitCode);

@@ -1,4 +1,8 @@
 /** Opens the connections to the nodes for a storage command. */
+
+import { good } from '#src/admin/setup/cluster-files.ts';
+import { asRoot, type Login, logIn, loginsTo, SSH_FAILED } from '#src/admin/setup/login.ts';
+import { type Access, requireDispensable } from '#src/admin/storage/access.ts';
 import { type Cluster, createNode, type Node } from '#src/admin/storage/node.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { HostError } from '#src/base/ports.ts';
@@ -7,12 +11,9 @@ import { createClock } from '#src/host/clock.ts';
 import { commandFile } from '#src/host/installation.ts';
 import { createRandom } from '#src/host/random.ts';
 import { openRemoteHost, type RemoteConnection } from '#src/host/remote/client.ts';
-import { good } from '../setup/change.ts';
-import { asRoot, type Login, logIn, loginsTo, SSH_FAILED } from '../setup/login.ts';
 import { CliError } from '../shared/run.ts';
 import { printError } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
-import { type Access, requireDispensable } from './access.ts';
 
 const BUSY = '75';
 /** The wait outlasts the helper of a command whose node has crashed. */

@@ -1,5 +1,6 @@
 /** Declares `picket disk`, `picket guest create|cdrom|remove`, `picket node rebuild` and `picket drbd resolve|set-link`. */
 import { type Command, Option } from 'commander';
+import type { Access } from '#src/admin/storage/access.ts';
 import type { DirectoryRequest } from '#src/admin/storage/directory-init.ts';
 import type { NewSize } from '#src/admin/storage/disk-grow.ts';
 import type { InitRequest } from '#src/admin/storage/disk-init.ts';
@@ -12,7 +13,6 @@ import { declareSnapshot } from '../backup/declare-snapshot.ts';
 import { type GuestAddOptions, guestAttributes } from '../guest/add.ts';
 import { CliError } from '../shared/run.ts';
 import { type End, IF_NEEDED, subcommand } from '../shared/subcommand.ts';
-import type { Access } from './access.ts';
 import { each, file, LINK, newName, planned, type Run, repeated, size, withPlacement } from './options.ts';
 import type { ResolveOptions } from './resolve-command.ts';
 import type { Session } from './run-plan.ts';

@@ -1,10 +1,10 @@
 /** The arguments and options that the storage commands share. */
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
+import type { Access } from '#src/admin/storage/access.ts';
 import { parseName, parseSize } from '#src/admin/storage/values.ts';
 import { errorMessage } from '#src/base/ports.ts';
 import { subcommand } from '../shared/subcommand.ts';
-import type { Access } from './access.ts';
 import type { Planner } from './run-plan.ts';
 
 /** `subject` replaces the first argument in the status. */

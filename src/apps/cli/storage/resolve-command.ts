@@ -1,7 +1,7 @@
 /** The dialog of `picket drbd resolve`. */
 import { inspectSplitBrain } from '#src/admin/storage/split-brain.ts';
 import { sizeText } from '#src/admin/storage/values.ts';
-import { agrees, askFor, terminalAsker } from '../setup/ask.ts';
+import { agrees, askFor, terminalAsker } from '#src/apps/cli/shared/ask.ts';
 import type { ChangeOptions } from '../setup/change.ts';
 import { CliError } from '../shared/run.ts';
 import { print } from '../shared/terminal.ts';

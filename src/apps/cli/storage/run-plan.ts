@@ -1,19 +1,20 @@
 /** Shows the plan of a storage command, asks for confirmation, and executes it. */
+
+import { type Access, isChange } from '#src/admin/storage/access.ts';
 import type { Cluster } from '#src/admin/storage/node.ts';
 import { execute, type Plan } from '#src/admin/storage/plan.ts';
 import type { ControlClient } from '#src/api/client.ts';
+import { askToContinue, confirm } from '#src/apps/cli/shared/confirm.ts';
 import { sameJson } from '#src/base/json.ts';
 import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
-import { askToContinue, confirm } from '../fencing/commands.ts';
 import { withOperation } from '../rolling/operation.ts';
 import { refusalText, runSteps } from '../rolling/steps.ts';
 import type { ChangeOptions } from '../setup/change.ts';
 import { CliError } from '../shared/run.ts';
 import { print, printError } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
-import { type Access, isChange } from './access.ts';
 import { withCluster } from './connect.ts';
 
 export type Planner = (cluster: Cluster) => Promise<Plan>;

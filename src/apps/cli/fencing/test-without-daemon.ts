@@ -3,13 +3,13 @@ import { CLUSTER_FILE } from '#src/admin/setup/cluster-files.ts';
 import { agents } from '#src/agents/registry.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { FenceTestResult } from '#src/api/types/commands.ts';
+import { createTester } from '#src/apps/cli/setup/ports.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { findNode, nodeOfHost } from '#src/config/node-names.ts';
 import { createFiles } from '#src/host/files.ts';
 import { findConfig } from '../shared/given-file.ts';
 import { readHostname } from '../shared/hostname.ts';
 import { CliError } from '../shared/run.ts';
-import { createTester } from './ports.ts';
 
 /** Returns undefined unless `error` means that picketd is down, the user is root, and cluster.xml is valid. */
 export async function testWithoutDaemon(

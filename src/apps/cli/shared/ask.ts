@@ -1,8 +1,8 @@
 /** Prompts on the terminal. Input typed between two prompts is preserved, and Ctrl-C exits immediately. */
 import { createInterface } from 'node:readline';
 import { isProblem, type Problem } from '#src/admin/setup/answers.ts';
-import { CliError, canceled } from '../shared/run.ts';
-import { printError } from '../shared/terminal.ts';
+import { CliError, canceled } from './run.ts';
+import { printError } from './terminal.ts';
 
 export interface Asker {
   /** Returns the trimmed answer. An empty answer selects the default, which is shown in brackets. */

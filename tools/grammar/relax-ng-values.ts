@@ -1,7 +1,7 @@
 /** Value rules as RELAX NG with XML Schema data types. Like Picket's validation, they ignore surrounding whitespace. */
 import { TIME_PATTERNS } from '#src/base/duration.ts';
-import { FLAG_VALUES, LONGEST_LABEL, LONGEST_NAME, PATTERN_TEXTS } from '../reading/attribute-values.ts';
-import { FLAG, LABEL, NAME, PATH, rgTime, TEXT, time, type ValueRule } from './rules.ts';
+import { FLAG_VALUES, LONGEST_LABEL, LONGEST_NAME, PATTERN_TEXTS } from '#src/config/reading/attribute-values.ts';
+import { FLAG, LABEL, NAME, PATH, rgTime, TEXT, time, type ValueRule } from '#src/config/grammar/rules.ts';
 
 const EMPTY = '<value></value>';
 

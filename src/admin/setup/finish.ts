@@ -1,18 +1,14 @@
 /** Executes a plan on all hosts: copies and checks the files, tests the fence devices, starts Picket, and waits for it. */
-import { CLUSTER_FILE, KEY_FILE } from '#src/admin/setup/cluster-files.ts';
-import { PATH_LINE } from '#src/admin/setup/inventory.ts';
-import { type Placed, placeFiles } from '#src/admin/setup/place-files.ts';
+
 import type { FencePath } from '#src/api/types/commands.ts';
-import type { StatusDocument } from '#src/api/types/status.ts';
-import { HostError, type Millis, pause } from '#src/base/ports.ts';
+import { HostError, type Millis } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
-import { hasCode } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
-import { createClock } from '#src/host/clock.ts';
-import { problemSections } from '#src/views/status/problems.ts';
-import { palette, width } from '../shared/terminal.ts';
+import { CLUSTER_FILE, KEY_FILE } from './cluster-files.ts';
 import type { SetupHost } from './hosts.ts';
+import { PATH_LINE } from './inventory.ts';
+import { type Placed, placeFiles } from './place-files.ts';
 import type { Plan } from './plan.ts';
 
 export interface HostOutcome {
@@ -26,8 +22,6 @@ export interface HostOutcome {
 const CHECK_WITHIN: Millis = 60_000;
 const TEST_WITHIN: Millis = 300_000;
 const START_WITHIN: Millis = 120_000;
-/** A blocked port does not open without an operator, so it ends the wait for the members after this time. */
-const BLOCKED_MS: Millis = 25_000;
 
 /** Copies the files to the host and runs `picket check` there. */
 export async function equip(host: SetupHost, { files }: Plan, picket: string): Promise<HostOutcome> {
@@ -139,33 +133,4 @@ export async function start({ name, shell }: SetupHost): Promise<string | undefi
     if (!(error instanceof HostError)) throw error;
     return `${name}: ${error.message}`;
   }
-}
-
-/** Waits until a daemon is in a view with all of the nodes. After the timeout, `causes` holds its problems as lines. */
-export async function awaitMembers(
-  nodes: readonly string[],
-  timeout: Millis,
-  readStatus: () => Promise<StatusDocument | undefined>,
-): Promise<{ readonly hasWaited: boolean; readonly causes?: readonly string[] }> {
-  const clock = createClock();
-  const began = clock.now();
-  for (let hasWaited = false; ; hasWaited = true) {
-    const status = await readStatus();
-    if (nodes.every((node) => status?.view?.members.includes(node))) return { hasWaited };
-    const elapsed = clock.now() - began;
-    if (elapsed >= timeout || (elapsed >= BLOCKED_MS && status !== undefined && isBlocked(status))) {
-      const causes = status && problemSections(status, { palette: palette(), width: width() }).flat();
-      return {
-        hasWaited,
-        causes: causes ?? ['picketd does not respond. For details, run: journalctl -u picket'],
-      };
-    }
-    // Reading a remote status starts a process, so the interval grows.
-    await pause(clock, 200 + elapsed / 10);
-  }
-}
-
-/** The peer's firewall is reported a few seconds after the fault, so a new fault is not sufficient. */
-function isBlocked({ conditions = [], at }: StatusDocument): boolean {
-  return conditions.some((one) => hasCode(one, 'link.tcp-blocked') && at - (one.since ?? at) >= 8_000);
 }

@@ -1,7 +1,5 @@
 /** Starts the witness on its host, and verifies that it responds to every node. */
-import { KEY_FILE } from '#src/admin/setup/cluster-files.ts';
-import { PATH_LINE } from '#src/admin/setup/inventory.ts';
-import { installWitness, keysIn, SETTINGS_FILE } from '#src/admin/setup/witness-host.ts';
+
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { parseJson } from '#src/base/json.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
@@ -11,9 +9,12 @@ import type { Key } from '#src/config/key-file.ts';
 import { WITNESS_PORT } from '#src/config/membership/witness.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
+import { KEY_FILE } from './cluster-files.ts';
 import type { HostOutcome } from './finish.ts';
 import type { ReadyWitness, SetupHost } from './hosts.ts';
+import { PATH_LINE } from './inventory.ts';
 import type { Plan } from './plan.ts';
+import { installWitness, keysIn, SETTINGS_FILE } from './witness-host.ts';
 
 const WITHIN: Millis = 60_000;
 const RESPONSE_MS: Millis = 10_000;

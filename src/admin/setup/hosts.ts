@@ -1,9 +1,10 @@
 /** The future cluster nodes and their witness, each with a root shell that is local or connected over SSH. */
-import { type HostInventory, PATH_LINE, readInventory } from '#src/admin/setup/inventory.ts';
-import type { WitnessFacts } from '#src/admin/setup/witness-host.ts';
+
 import { HostError, type Millis, type Shell } from '#src/base/ports.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { type CopyHolders, copyHolders } from '#src/preflight/drbd/stranded-copies.ts';
+import { type HostInventory, PATH_LINE, readInventory } from './inventory.ts';
+import type { WitnessFacts } from './witness-host.ts';
 
 export interface SetupHost {
   readonly name: string;

@@ -1,10 +1,11 @@
 /** Finds an SSH login to a node or the witness. All commands share it, so that the login of `picket init` works for each. */
-import { readDestination } from '#src/admin/setup/ssh-destinations.ts';
+
 import type { NodeStatus } from '#src/api/types/status.ts';
 import { type Files, HostError, type Program, type Shell } from '#src/base/ports.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { createFiles } from '#src/host/files.ts';
-import { openShell } from '#src/host/shell.ts';
+import { openShell, ownEnvironment } from '#src/host/shell.ts';
+import { readDestination } from './ssh-destinations.ts';
 
 /** The exit code of ssh for its own errors. */
 export const SSH_FAILED = '255';
@@ -27,9 +28,7 @@ interface KnownHost {
 /** Runs a fixed command on this host, or over SSH. ssh prompts for a password only if `mayAsk` is set. */
 export function asRoot(login: Login | undefined, command: readonly string[], mayAsk: boolean): Program {
   // ssh needs the environment, for example to find ssh-agent.
-  const env = Object.fromEntries(
-    Object.entries(process.env).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
-  );
+  const env = ownEnvironment();
   const [file = '', ...args] = [...(login === undefined ? [] : sshArguments(login, mayAsk)), ...command];
   return { file, args, env };
 }

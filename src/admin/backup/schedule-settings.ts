@@ -1,16 +1,16 @@
 /** Derives `<backup>` and the omitted guests from the options of `picket guest schedule`. */
 import { resolve } from 'node:path';
-import type { Environment } from '#src/admin/backup/programs.ts';
-import { RESTIC_PREFIX } from '#src/admin/backup/restic/location.ts';
-import { overriding, PASSWORDS } from '#src/admin/backup/settings.ts';
 import { fail, type Node, readAll } from '#src/admin/storage/node.ts';
+import { CliError } from '#src/base/errors.ts';
 import { listed } from '#src/conditions/format.ts';
 import { isSecretVariable } from '#src/config/backup.ts';
 import { BACKUP_DEFAULTS, KEEP_ALL } from '#src/config/grammar/backup.ts';
 import type { BackupConfig, BackupVariable, ClusterConfig } from '#src/config/model.ts';
 import { publicTarget } from '#src/config/secrets/backup-credentials.ts';
-import { CliError } from '../shared/run.ts';
-import { type SettingOptions, selectGuests } from './run-settings.ts';
+import type { Environment } from './programs.ts';
+import { RESTIC_PREFIX } from './restic/location.ts';
+import { type SettingOptions, selectGuests } from './run/settings.ts';
+import { overriding, PASSWORDS } from './settings.ts';
 
 export interface ScheduleOptions extends SettingOptions {
   readonly all?: boolean;

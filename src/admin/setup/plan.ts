@@ -1,17 +1,18 @@
 /** Plans the files for each host, based on an existing configuration or on a new one. */
-import { CLUSTER_FILE, KEY_FILE, supportingFiles } from '#src/admin/setup/cluster-files.ts';
-import { type ClusterAnswers, clusterText } from '#src/admin/setup/cluster-text.ts';
-import { passwordFiles } from '#src/admin/setup/node-fencing.ts';
-import { fetchFiles, type HostFile } from '#src/admin/setup/place-files.ts';
+
 import { agents } from '#src/agents/registry.ts';
+import { CliError } from '#src/base/errors.ts';
 import type { Random, Shell } from '#src/base/ports.ts';
 import { generateKey } from '#src/config/key-file.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { isSameHost } from '#src/config/node-names.ts';
 import { formatProblems } from '#src/config/reading/report.ts';
-import { CliError } from '../shared/run.ts';
+import { CLUSTER_FILE, KEY_FILE, supportingFiles } from './cluster-files.ts';
+import { type ClusterAnswers, clusterText } from './cluster-text.ts';
 import { type OpenShell, reachNode, type SetupHost, type Witness } from './hosts.ts';
+import { passwordFiles } from './node-fencing.ts';
+import { fetchFiles, type HostFile } from './place-files.ts';
 
 export interface Plan {
   readonly config: ClusterConfig;

@@ -3,12 +3,12 @@
  * file without structural errors. Rules that involve more than one element are checked only by Picket.
  */
 import type { AgentRegistry } from '#src/config/agent.ts';
-import { defaultsRule } from '../resources/resource-defaults.ts';
-import { CLUSTER } from './cluster.ts';
+import { defaultsRule } from '#src/config/resources/resource-defaults.ts';
+import { CLUSTER } from '#src/config/grammar/cluster.ts';
 import { COMMON_PATTERNS, pattern } from './relax-ng-values.ts';
-import { guestRule, REFERENCE_RULE, resourceNames, resourceRule } from './resource-rules.ts';
-import type { AttributeRule, ElementRule, Occurs } from './rules.ts';
-import { ACTION } from './services.ts';
+import { guestRule, REFERENCE_RULE, resourceNames, resourceRule } from '#src/config/grammar/resource-rules.ts';
+import type { AttributeRule, ElementRule, Occurs } from '#src/config/grammar/rules.ts';
+import { ACTION } from '#src/config/grammar/services.ts';
 
 const HEAD = `<?xml version="1.0" encoding="UTF-8"?>
 <!-- The form of cluster.xml, for editors and xmllint. Written by: npm run grammar -->

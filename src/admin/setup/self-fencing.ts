@@ -1,14 +1,15 @@
 /** Decides whether nodes get `<method name="self">`, and verifies the result. */
-import { hasSelfMethod } from '#src/admin/setup/edit-quorum.ts';
-import { checkSelfWatchdog } from '#src/admin/setup/self-watchdog.ts';
+
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import { CliError } from '#src/base/errors.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
 import { REPAIR_WATCHDOG } from '#src/conditions/drill.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
-import { CliError } from '../shared/run.ts';
+import { hasSelfMethod } from './edit-quorum.ts';
 import type { SetupHost } from './hosts.ts';
+import { checkSelfWatchdog } from './self-watchdog.ts';
 
 const ARMED_WITHIN: Millis = 15_000;
 const ONE_LINK = {

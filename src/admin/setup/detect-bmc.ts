@@ -1,11 +1,22 @@
 /** Detects the protocols of a BMC without credentials, and derives the fence methods that are worth a login. */
-import type { AgentSettings, Attributes } from '#src/admin/setup/node-fencing.ts';
-import { type Detected, type Probe, remoteProbe } from '#src/admin/setup/probe.ts';
-import { IPMI, PROTOCOLS, protocolOf, REDFISH } from '#src/admin/setup/protocols.ts';
+
+import { CliError } from '#src/base/errors.ts';
 import { oneLine } from '#src/base/safe-text.ts';
-import { CliError } from '../shared/run.ts';
-import type { GivenBmc } from './given-bmcs.ts';
 import type { SetupHost } from './hosts.ts';
+import type { AgentSettings, Attributes } from './node-fencing.ts';
+import { type Detected, type Probe, remoteProbe } from './probe.ts';
+import { IPMI, PROTOCOLS, protocolOf, REDFISH } from './protocols.ts';
+
+export interface GivenBmc {
+  readonly host: SetupHost;
+  /** Undefined if the protocols must be detected. */
+  readonly agent: string | undefined;
+  readonly ip: string | undefined;
+  readonly user: string | undefined;
+  readonly password: string | undefined;
+  /** The attributes from `--bmc-option`, by agent. */
+  readonly attributes: ReadonlyMap<string, Attributes>;
+}
 
 export interface Candidate extends AgentSettings {
   /** A fingerprint that the BMC presented and the user has not specified. */

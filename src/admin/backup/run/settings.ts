@@ -3,13 +3,13 @@ import { resolve } from 'node:path';
 import { openStore } from '#src/admin/backup/open.ts';
 import { RESTIC_PREFIX } from '#src/admin/backup/restic/location.ts';
 import { parsePolicy } from '#src/admin/backup/retention/policy.ts';
-import type { WorkerSettings } from '#src/admin/backup/run/protocol.ts';
 import { NO_TARGET, parseIncremental, parseRate } from '#src/admin/backup/settings.ts';
 import type { Variables } from '#src/base/environment-file.ts';
+import { CliError } from '#src/base/errors.ts';
 import { listed } from '#src/conditions/format.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { CliError } from '../shared/run.ts';
+import type { WorkerSettings } from './protocol.ts';
 
 export interface SettingOptions {
   readonly to?: string;

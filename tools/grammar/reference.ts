@@ -1,9 +1,9 @@
 /** Generates the tables in docs/cluster-xml.md from the grammar, so that the reference matches the validation. */
 import { formatDuration } from '#src/base/duration.ts';
-import { BACKUP, VARIABLE } from './backup.ts';
-import { BMC_TIMER } from './bmc-timer.ts';
-import { CLUSTER } from './cluster.ts';
-import { CMAN, HEARTBEAT, LINK, PING, WITNESS } from './links.ts';
+import { BACKUP, VARIABLE } from '#src/config/grammar/backup.ts';
+import { BMC_TIMER } from '#src/config/grammar/watchdog.ts';
+import { CLUSTER } from '#src/config/grammar/cluster.ts';
+import { CMAN, HEARTBEAT, LINK, PING, WITNESS } from '#src/config/grammar/links.ts';
 import {
   ADDRESS,
   ALTNAME,
@@ -13,9 +13,9 @@ import {
   FENCEDEVICE,
   METHOD,
   UNFENCE_DEVICE,
-} from './nodes.ts';
-import { ALERT, NOTIFY } from './notify.ts';
-import type { AttributeRule, ElementRule, ValueRule } from './rules.ts';
+} from '#src/config/grammar/nodes.ts';
+import { ALERT, NOTIFY } from '#src/config/grammar/notify.ts';
+import type { AttributeRule, ElementRule, ValueRule } from '#src/config/grammar/rules.ts';
 import {
   ACTION,
   FAILOVERDOMAIN,
@@ -24,8 +24,8 @@ import {
   META_ATTRIBUTES,
   RM,
   SERVICE,
-} from './services.ts';
-import { WATCHDOG } from './watchdog.ts';
+} from '#src/config/grammar/services.ts';
+import { WATCHDOG } from '#src/config/grammar/watchdog.ts';
 
 type Tabled = Pick<ElementRule, 'attributes' | 'ignored' | 'open'>;
 
