@@ -1,6 +1,7 @@
 /** `picket guest backup`. The failure of one guest does not affect the others. */
 import { runAfterCommand } from '#src/admin/backup/after-command.ts';
 import type { Captured } from '#src/admin/backup/capture/capture.ts';
+import { openWorker } from '#src/admin/backup/helper-login.ts';
 import { createBackupReporter, reportMisconfigured } from '#src/admin/backup/reporter.ts';
 import { restoreCommand } from '#src/admin/backup/restore/repetition.ts';
 import { pruneOn, whenTargetHangs } from '#src/admin/backup/run/conclusion.ts';
@@ -30,7 +31,6 @@ import { errorCode } from '#src/host/host-error.ts';
 import { CliError } from '../shared/run.ts';
 import { socketPath } from '../shared/socket-path.ts';
 import { print, printError } from '../shared/terminal.ts';
-import { openWorker } from './helper-login.ts';
 
 export interface BackupOptions extends SettingOptions {
   readonly all?: boolean;

@@ -1,11 +1,11 @@
 /** Reads a guest for its snapshot through the backup helper. */
 import { type CaptureDeps, withExport } from '#src/admin/backup/capture/capture.ts';
+import { connectTo } from '#src/admin/backup/helper-login.ts';
 import { configuredScratch } from '#src/admin/backup/settings.ts';
 import type { SnapshotSource } from '#src/admin/backup/snapshot/take.ts';
 import { good } from '#src/admin/setup/cluster-files.ts';
 import type { Cluster } from '#src/admin/storage/node.ts';
 import { printError } from '../shared/terminal.ts';
-import { connectTo } from './helper-login.ts';
 
 export function snapshotSource(
   { client, clock }: Cluster,

@@ -1,4 +1,6 @@
 /** `picket backup-helper --test`: verifies that this node can perform a scheduled run with the settings on standard input. */
+
+import { openWorker } from '#src/admin/backup/helper-login.ts';
 import { runProgram } from '#src/admin/backup/programs.ts';
 import { runSettings } from '#src/admin/backup/run/settings.ts';
 import { environmentOf } from '#src/admin/backup/settings.ts';
@@ -8,7 +10,6 @@ import type { Variables } from '#src/base/environment-file.ts';
 import type { BackupConfig } from '#src/config/model.ts';
 import { errorCode } from '#src/host/host-error.ts';
 import { CliError } from '../shared/run.ts';
-import { openWorker } from './helper-login.ts';
 
 export async function testSettings(client: ControlClient): Promise<number> {
   // A node with version 0.3.0 passes the settings in the environment.

@@ -1,6 +1,7 @@
 /** `picket backup-helper --worker`: saves guests, and verifies and removes old backups for `picket guest backup`, on standard input and output. */
 import { type CaptureDeps, captureGuest, previewBackup } from '#src/admin/backup/capture/capture.ts';
 import { refuseSystemDisk } from '#src/admin/backup/directory/target.ts';
+import { connectTo } from '#src/admin/backup/helper-login.ts';
 import { openStore } from '#src/admin/backup/open.ts';
 import { RESTIC_PREFIX } from '#src/admin/backup/restic/location.ts';
 import { applyRetention } from '#src/admin/backup/retention/apply.ts';
@@ -29,7 +30,6 @@ import { createClock } from '#src/host/clock.ts';
 import { errorCode } from '#src/host/host-error.ts';
 import { sendReply, serveRequests } from '#src/host/remote/json-lines.ts';
 import { CliError } from '../shared/run.ts';
-import { connectTo } from './helper-login.ts';
 
 const SILENCE_MS: Millis = 60_000;
 

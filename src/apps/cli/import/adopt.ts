@@ -2,6 +2,8 @@
  * `picket adopt`: records the services that run completely on this host as started by Picket. picketd would otherwise
  * restart those that contain a systemd unit, because it cannot know that they were started in the correct order.
  */
+
+import { CONFIG_DIRECTORY } from '#src/admin/import/given-files.ts';
 import { createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { Files } from '#src/base/ports.ts';
@@ -17,7 +19,6 @@ import { socketPath } from '../shared/socket-path.ts';
 import { print, printError, width } from '../shared/terminal.ts';
 import { readTestFile } from '../test/file.ts';
 import { createBench, isRunning, type Probe, RUN_DIRECTORY, thisNode, warnings } from '../test/run.ts';
-import { CONFIG_DIRECTORY } from './source.ts';
 
 const STATE_DIRECTORY = '/var/lib/picket';
 

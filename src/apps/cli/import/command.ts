@@ -1,8 +1,11 @@
 /** `picket config import`: converts a Pacemaker or Heartbeat cluster, and writes cluster.xml only if it is valid. */
 import { basename, dirname, join, resolve } from 'node:path';
 import { formatRemark, hinted, type Remark } from '#src/admin/import/findings.ts';
+import { CONFIG_DIRECTORY } from '#src/admin/import/given-files.ts';
+import { fromHeartbeat } from '#src/admin/import/heartbeat-files.ts';
 import type { ImportResult } from '#src/admin/import/import.ts';
 import { byImpact, noteLines } from '#src/admin/import/note-text.ts';
+import type { ImportCommandOptions } from '#src/admin/import/options.ts';
 import { agents } from '#src/agents/registry.ts';
 import type { Files } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
@@ -13,11 +16,8 @@ import { createFiles } from '#src/host/files.ts';
 import { createRandom } from '#src/host/random.ts';
 import { CliError } from '../shared/run.ts';
 import { print, printError, printFile } from '../shared/terminal.ts';
-import { fromHeartbeat } from './heartbeat.ts';
 import { printNotes } from './notes.ts';
-import type { ImportCommandOptions } from './options.ts';
 import { fromPacemaker } from './pacemaker.ts';
-import { CONFIG_DIRECTORY } from './source.ts';
 
 const KEY_FILE = 'authkey';
 const ACTIVE_FILE = `${CONFIG_DIRECTORY}/cluster.xml`;

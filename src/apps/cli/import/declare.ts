@@ -1,7 +1,7 @@
 /** Declares `picket config import` and `picket adopt`. */
 import { type Command, Option } from 'commander';
+import type { ImportCommandOptions } from '#src/admin/import/options.ts';
 import { subcommand } from '../shared/subcommand.ts';
-import type { ImportCommandOptions } from './options.ts';
 
 export function declareImport(program: Command, config: Command, done: (code: number) => void): void {
   const pacemaker = (flags: string, help: string): Option => new Option(flags, help).conflicts('ha.cf');

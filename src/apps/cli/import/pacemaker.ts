@@ -1,8 +1,10 @@
 /** Reads and converts a Pacemaker cluster, from files or from the running cluster. */
 import { formatRemark } from '#src/admin/import/findings.ts';
+import { CONFIG_DIRECTORY, readAddress, readSource, readText } from '#src/admin/import/given-files.ts';
 import type { SourceText } from '#src/admin/import/ha-cf-lines.ts';
 import type { ImportResult } from '#src/admin/import/import.ts';
 import { noteLines } from '#src/admin/import/note-text.ts';
+import type { ImportCommandOptions } from '#src/admin/import/options.ts';
 import { importPacemaker, type PacemakerOptions } from '#src/admin/import/pacemaker/import.ts';
 import type { Files } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
@@ -10,8 +12,6 @@ import { outputOf } from '#src/host/text-tools.ts';
 import { CliError } from '../shared/run.ts';
 import { printError } from '../shared/terminal.ts';
 import { printNotes } from './notes.ts';
-import type { ImportCommandOptions } from './options.ts';
-import { CONFIG_DIRECTORY, readAddress, readSource, readText } from './source.ts';
 
 /** The status section of a large cluster has several megabytes. */
 const CIB_LIMIT = 32 * 1024 * 1024;

@@ -1,10 +1,11 @@
 /** Reads the files and option values that both importers accept. */
-import type { GivenAddress } from '#src/admin/import/addresses.ts';
-import type { SourceText } from '#src/admin/import/ha-cf-lines.ts';
+
+import { CliError } from '#src/base/errors.ts';
 import type { Files } from '#src/base/ports.ts';
 import { decodeText } from '#src/base/xml/decode.ts';
 import { ODD_BLANKS } from '#src/config/xml/odd-characters.ts';
-import { CliError } from '../shared/run.ts';
+import type { GivenAddress } from './addresses.ts';
+import type { SourceText } from './ha-cf-lines.ts';
 
 export const CONFIG_DIRECTORY = '/etc/picket';
 const SIZE_LIMIT = 4 * 1024 * 1024;

@@ -1,12 +1,13 @@
 /** Reads and converts the files of Heartbeat. */
-import { explainAuthkeys } from '#src/admin/import/authkeys.ts';
-import type { GivenOutlet } from '#src/admin/import/fencing.ts';
-import { readDirectives, type SourceText } from '#src/admin/import/ha-cf-lines.ts';
-import { type ImportResult, importHeartbeat, namedStonithFile } from '#src/admin/import/import.ts';
+
+import { CliError } from '#src/base/errors.ts';
 import type { Files } from '#src/base/ports.ts';
-import { CliError } from '../shared/run.ts';
+import { explainAuthkeys } from './authkeys.ts';
+import type { GivenOutlet } from './fencing.ts';
+import { CONFIG_DIRECTORY, readAddress, readText } from './given-files.ts';
+import { readDirectives, type SourceText } from './ha-cf-lines.ts';
+import { type ImportResult, importHeartbeat, namedStonithFile } from './import.ts';
 import type { ImportCommandOptions } from './options.ts';
-import { CONFIG_DIRECTORY, readAddress, readText } from './source.ts';
 
 export async function fromHeartbeat(
   files: Files,

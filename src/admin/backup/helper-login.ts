@@ -1,14 +1,15 @@
 /** Starts the backup helper or a worker on a node. ssh never prompts, because a backup usually runs unattended. */
-import { type Connection, connectHelper } from '#src/admin/backup/capture/connection.ts';
-import type { WorkerSettings } from '#src/admin/backup/run/protocol.ts';
-import { startWorker, type Worker } from '#src/admin/backup/run/worker.ts';
+
 import { asRoot, logIn, loginsTo, SSH_FAILED } from '#src/admin/setup/login.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { CliError } from '#src/base/errors.ts';
 import { HostError, type Program } from '#src/base/ports.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
 import { commandFile } from '#src/host/installation.ts';
-import { CliError } from '../shared/run.ts';
+import { type Connection, connectHelper } from './capture/connection.ts';
+import type { WorkerSettings } from './run/protocol.ts';
+import { startWorker, type Worker } from './run/worker.ts';
 
 /** As in picket-backup.service, the guests take priority. */
 const BACKGROUND = ['nice', 'ionice', '-t', '-n7', 'choom', '-n800', '--'];
