@@ -86,7 +86,7 @@ async function ownOfHost(operation: Operation, places: readonly Place[]): Promis
   const [first] = places;
   if (first === undefined) return undefined;
   const noted = await notedOwner(operation, first.ip);
-  return places.find((place) => ownerOf(place, noted, operation) === 'host');
+  return places.find((place) => ownerOf(place, noted) === 'host');
 }
 
 function hostAddressMessage({ ip, on }: Place): string {
@@ -212,8 +212,8 @@ function unreadable(error: unknown): undefined {
   if (!(error instanceof HostError)) throw error;
 }
 
-function ownerOf(place: Place, noted: Owner | undefined, { unnoted }: Pick<Operation, 'unnoted'>): Owner {
-  return noted ?? (unnoted !== true && isPrimaryAddress(place) ? 'host' : 'service');
+function ownerOf(place: Place, noted: Owner | undefined): Owner {
+  return noted ?? (isPrimaryAddress(place) ? 'host' : 'service');
 }
 
 /** Whether this is the interface's own address in its network. A service address is always an additional one. */

@@ -290,8 +290,6 @@ export interface Operation {
   readonly forcedOff?: (reason: string) => void;
   /** Called for each process group that the operation starts, so that a later daemon can kill it or wait for it. */
   readonly started: (process: ProcessId) => void;
-  /** An earlier release, which wrote fewer markers to the run directory, may have started the service. */
-  readonly unnoted?: boolean;
   /** True for the one-time monitor that detects what is running on this host before anything is started. */
   readonly probe?: boolean;
   /** True for the recurring monitor of a resource that should be running on this host. */

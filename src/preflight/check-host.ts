@@ -25,8 +25,6 @@ export interface HostCheckDeps {
   readonly runDirectory: string;
   /** Services that may already be running here. Their addresses are not checked again. */
   readonly before?: readonly ServiceConfig[];
-  /** See Operation.unnoted. */
-  readonly unnoted?: (service: string) => boolean;
 }
 
 /** Returns after `within` at the latest, with the problems found so far. Never rejects. */
@@ -80,7 +78,7 @@ async function checkFenceAgents(
 
 async function checkAddresses(
   { node, cluster, services, addresses }: HostQuestions,
-  { ports, agents, runDirectory, before = [], unnoted }: HostCheckDeps,
+  { ports, agents, runDirectory, before = [] }: HostCheckDeps,
   problems: Problems,
 ): Promise<void> {
   if (node === undefined) return;
@@ -91,7 +89,6 @@ async function checkAddresses(
     nodeName: node,
     clusterName: cluster,
     runDirectory,
-    ...(unnoted && { unnoted }),
   });
   for (const { service, resource, why } of await hostObjections(ports.clock, runner, before, services)) {
     const place = addresses.get(resource.id);

@@ -115,16 +115,6 @@ describe('an address that this version did not add', () => {
     expect(standing).toHaveLength(1);
   });
 
-  it('belongs to the service if an earlier version may have started the service', async () => {
-    const { agent, operation, standing } = host([eth('eth0')], {
-      monitor: { status: 'running', reason: '' },
-    });
-    const updated = { ...operation, unnoted: true };
-    expect(await agent.monitor({ ...updated, probe: true }, 0)).toMatchObject({ status: 'running' });
-    expect(await agent.stop(updated)).toEqual({ ok: true });
-    expect(standing).toEqual([]);
-  });
-
   it('belongs to the service if it was found next to the host address, even after that is removed', async () => {
     const { agent, operation, standing } = host([{ ...eth('eth0'), secondary: true }], {
       monitor: { status: 'running', reason: '' },

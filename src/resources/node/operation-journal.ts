@@ -25,8 +25,6 @@ export interface OperationJournal {
   gone(service: string): void;
   /** Whether the service was started in this boot and has not been proven stopped since. */
   begun(service: string): boolean;
-  /** Whether the service may have been started by a version that recorded less detail. See Journal. */
-  unnoted(service: string): boolean;
   /** Returns the configuration ID with which each started service was last started, if it was recorded. */
   configs(): ReadonlyMap<string, string>;
   /** Returns the error of the most recent write, if it failed. */
@@ -44,7 +42,6 @@ export function createJournal(deps: JournalDeps): OperationJournal {
   const { clock, files, log, path, bootId } = deps;
   const operations = new Map<string, NotedOperation>();
   const begun = new Set<string>();
-  const unnoted = new Set<string>();
   const configs = new Map<string, string>();
   let waiting: ((problem: string | undefined) => void)[] = [];
   let allBegun = false;
@@ -58,7 +55,7 @@ export function createJournal(deps: JournalDeps): OperationJournal {
       boot: bootId,
       allBegun,
       begun: [...begun],
-      unnoted: [...unnoted],
+      unnoted: [],
       configs: Object.fromEntries(configs),
       operations: [...operations.values()],
     };
@@ -109,7 +106,6 @@ export function createJournal(deps: JournalDeps): OperationJournal {
 
   function end(service: string): void {
     begun.delete(service);
-    unnoted.delete(service);
     configs.delete(service);
   }
 
@@ -129,8 +125,6 @@ export function createJournal(deps: JournalDeps): OperationJournal {
     allBegun = journal.allBegun;
     for (const service of journal.begun) begun.add(service);
     for (const [service, config] of Object.entries(journal.configs ?? {})) configs.set(service, config);
-    const started = journal.operations.filter(({ kind }) => kind === 'start').map(({ service }) => service);
-    for (const service of journal.unnoted ?? [...journal.begun, ...started]) unnoted.add(service);
     for (const operation of journal.operations) operations.set(operation.id, operation);
     return journal.operations;
   }
@@ -164,7 +158,6 @@ export function createJournal(deps: JournalDeps): OperationJournal {
       allBegun ||
       begun.has(service) ||
       [...operations.values()].some((noted) => noted.kind === 'start' && noted.service === service),
-    unnoted: (service) => unnoted.has(service),
     configs: () => {
       const starts = [...operations.values()].filter(({ kind }) => kind === 'start');
       const inProgress = starts.flatMap(({ service, config }) =>

@@ -103,9 +103,7 @@ export interface RunnerDeps
     | 'forcedOff'
     | 'isOutdated'
     | 'awaitsShutdown'
-  > {
-  readonly unnoted?: (service: string) => boolean;
-}
+  > {}
 
 interface Untouched {
   /** Records that a probe or a stop has proven these resources stopped. */
@@ -150,7 +148,6 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       awaitsShutdown: deps.awaitsShutdown?.(service) === true,
       forcedOff: (reason) => deps.forcedOff?.(service, reason),
       started: () => {},
-      unnoted: deps.unnoted?.(service) === true,
       migrationEnded: deps.migrationEnded?.(service) === true,
     };
   }

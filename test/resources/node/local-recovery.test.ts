@@ -109,33 +109,6 @@ it('a completed operation is not in the journal, and the processes that it start
   expect(journal()).toMatchObject({ operations: [], begun: [] });
 });
 
-it('agents are notified of a service that an older version started, until it is confirmed stopped', async () => {
-  const first = fixture.daemon([web(program('app'))]);
-  await first.start(WEB);
-  await first.close();
-  const { unnoted: _, ...earlier } = journal();
-  writeFileSync(fixture.path('operations.json'), JSON.stringify(earlier));
-  const reports: unknown[] = [];
-  const real = createProcessAgent();
-  const monitor: typeof real.monitor = (operation, depth) => {
-    reports.push(operation.unnoted);
-    return real.monitor(operation, depth);
-  };
-  // The third daemon reads what the second one writes.
-  for (const stops of [false, true]) {
-    const daemon = fixture.daemon([web(program('app'))], {
-      registry: createRegistry([{ ...real, monitor }]),
-    });
-    await daemon.recover();
-    await daemon.probe(WEB);
-    expect(reports).toEqual([true]);
-    if (stops) await daemon.stop(WEB);
-    if (stops) await daemon.probe(WEB);
-    await daemon.close();
-    expect(reports.splice(0)).toEqual(stops ? [true, false] : [true]);
-  }
-});
-
 it('warns about host problems with a service for as long as the service is configured', async () => {
   const objection = async () => "10.0.0.1 is this host's own address on lan";
   const registry = createRegistry([{ ...createProcessAgent(), objection }]);

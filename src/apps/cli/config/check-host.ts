@@ -37,7 +37,6 @@ export async function problemsHere(read: ReadText, files: Files, isOwn: boolean)
   // A running daemon may have been started with a different node name.
   const self = named ?? (journal === undefined ? undefined : addressed);
   const questions = questionsOf(read, agents, (self ?? addressed)?.name);
-  const unnoted = new Set(typeof journal === 'string' ? [] : (journal?.unnoted ?? journal?.begun));
   const active = isOwn && typeof journal === 'object' ? questions.services : [];
   const found = await checkHost(
     {
@@ -46,7 +45,7 @@ export async function problemsHere(read: ReadText, files: Files, isOwn: boolean)
       // Without the daemon's journal, a service address on this host may simply mean that the service runs here.
       services: typeof journal === 'string' ? [] : questions.services,
     },
-    { ports, agents, runDirectory: RUN_DIRECTORY, unnoted: (service) => unnoted.has(service) },
+    { ports, agents, runDirectory: RUN_DIRECTORY },
     TIMEOUT_MS,
   );
   const unnamed = isOwn && self === undefined ? notNamed(read, hostname, addressed) : [];
