@@ -350,7 +350,7 @@ export interface Watchdog {
   readonly timeout: Millis;
   /** The watchdog is a plain file outside /dev, and cannot reset anything. */
   readonly isFile: boolean;
-  /** The timer runs in the host's BMC, where other nodes can read it. A plain file can simulate this. */
+  /** The timer runs in the host's BMC (ipmi_watchdog). */
   readonly isBmc: boolean;
   /** The watchdog cannot be stopped, so closing it leads to a reset. */
   readonly nowayout: boolean;

@@ -13,11 +13,10 @@ export interface WatchdogFlaw {
 }
 
 export function watchdogFlaw(
-  device: Pick<Watchdog, 'identity' | 'isBmc' | 'isFile' | 'stopsOnCrash'>,
+  device: Pick<Watchdog, 'identity' | 'isBmc' | 'stopsOnCrash'>,
 ): WatchdogFlaw | undefined {
   // A BMC loses its timer when it restarts, and a host that hangs does not start the timer again.
-  if (device.isBmc && !device.isFile)
-    return { condition: condition('watchdog.depends-on-bmc', {}), mayOverride: false };
+  if (device.isBmc) return { condition: condition('watchdog.depends-on-bmc', {}), mayOverride: false };
   if (device.stopsOnCrash === true)
     return { condition: condition('watchdog.stops-on-crash', {}), mayOverride: false };
   if (device.identity === SOFTDOG) return { condition: condition('watchdog.softdog', {}), mayOverride: true };

@@ -3,10 +3,18 @@ import { type Cancel, HostError, type LocalBmc, type LocalTimer, type Millis } f
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
-import type { BmcWatchdog, SimWatchdog } from './watchdog.ts';
+import type { SimWatchdog } from './watchdog.ts';
 
-/** The BMC has one timer, so these methods also cover the case that it is the host's watchdog. */
-export interface SimBmcTimer extends BmcWatchdog, Pick<SimWatchdog, 'timer' | 'powerLost'> {
+export interface SimBmcTimer {
+  /** The timer as the BMC shows it; undefined while none runs. */
+  timer(): BmcTimer | undefined;
+  /** The real time since the last feeding, or 0 while no timer runs. */
+  unfedFor(): Millis;
+  /** Sets the resolution and the speed of the countdown that the BMC reports. */
+  setClock(tick: Millis, speed: number): void;
+  /** Stops the timer until it is set again. Returns true if it was running. */
+  loseTimer(): boolean;
+  powerLost(): void;
   port(life: Life): LocalBmc;
   /** Sets how long each command takes, including a pending one. A command takes effect when it completes. */
   setIpmiLatency(ms: Millis): void;
@@ -62,14 +70,13 @@ export function createSimBmcTimer(timeline: Timeline, watchdog: SimWatchdog): Si
   }
 
   function read(): LocalTimer {
-    const armed = watchdog.timer();
-    const shown = armed ?? countdown();
+    const shown = countdown();
     const idle = { initialMs: timeout ?? 0, remainingMs: 0 };
     return {
       ...(shown ?? idle),
       isRunning: shown !== undefined,
       isBySystem: true,
-      hasAction: armed !== undefined,
+      hasAction: false,
     };
   }
 
@@ -79,12 +86,10 @@ export function createSimBmcTimer(timeline: Timeline, watchdog: SimWatchdog): Si
   }
 
   return {
-    timer: () => watchdog.timer() ?? countdown(),
-    unfedFor: () =>
-      watchdog.timer() === undefined ? timeline.now - (fedAt ?? timeline.now) : watchdog.unfedFor(),
+    timer: countdown,
+    unfedFor: () => timeline.now - (fedAt ?? timeline.now),
     setClock(tick, speed) {
       bmcClock = { tick: Math.max(1, tick), speed };
-      watchdog.setClock(tick, speed);
     },
     loseTimer() {
       const wasRunning = countdown() !== undefined;
@@ -104,6 +109,7 @@ export function createSimBmcTimer(timeline: Timeline, watchdog: SimWatchdog): Si
       readTimer: () => command(life, read),
       setTimer: (_, wanted) =>
         command(life, () => {
+          // The BMC has one timer, so this would also disarm a watchdog that runs there.
           watchdog.loseTimer();
           timeout = wanted;
           fedAt = undefined;

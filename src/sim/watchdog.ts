@@ -14,14 +14,11 @@ import {
   type Watchdogs,
 } from '#src/base/ports.ts';
 import { encodeTestState } from '#src/cluster/quorum/watchdog-test.ts';
-import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
 
-/** The device for the BMC timer. Any other path is an onboard watchdog. */
+/** The BMC timer as a watchdog, which self-fencing must refuse. Any other path is an onboard watchdog. */
 export const BMC_WATCHDOG = '/dev/watchdog-bmc';
-/** The default resolution of a BMC's countdown. */
-const TICK_MS = 100;
 /** The interval of the feeder process. */
 const FEEDER_MS: Millis = 200;
 
@@ -37,19 +34,9 @@ export function passedDrill(identity = IDENTITY): Uint8Array {
 /** The resets that work: the watchdog's own, and the one in software that replaces it (host/watchdog/reset-timer.ts). */
 export type WorkingResets = 'both' | 'hardware' | 'software' | 'nothing';
 
-/** The aspects of a watchdog that apply only if it is the BMC's. */
-export interface BmcWatchdog {
-  /** The real time since the last feeding, or 0 while no timer runs in the BMC. */
-  unfedFor(): Millis;
-  /** Sets the resolution and the speed of the countdown that the BMC reports. */
-  setClock(tick: Millis, speed: number): void;
-  /** Stops the timer until the next feeding. Returns true if it was running. */
+export interface SimWatchdog {
+  /** Stops the watchdog until the next feeding if it runs in the BMC, and returns whether it did. */
   loseTimer(): boolean;
-}
-
-export interface SimWatchdog extends BmcWatchdog {
-  /** The timer as the BMC shows it; undefined while none runs there. */
-  timer(): BmcTimer | undefined;
   /** The watchdog as one run of the daemon sees it. */
   port(life: Life): Watchdogs;
   /** Sets how long each later write and close blocks, as with a busy BMC. A call takes effect when it completes. */
@@ -80,9 +67,8 @@ export function createSimWatchdog(
 ): SimWatchdog {
   let cancel: Cancel = () => {};
   let holder: Life | undefined;
-  let inBmc: { readonly fedAt: Millis; readonly timeout: Millis } | undefined;
+  let isInBmc = false;
   let latency: Millis = 0;
-  let bmcClock = { tick: TICK_MS, speed: 1 };
   /** The calls to the device, in order. The first one is in progress. */
   const calls: (() => void)[] = [];
   let cancelCall: Cancel = () => {};
@@ -157,13 +143,13 @@ export function createSimWatchdog(
   }
 
   function stop(): void {
-    inBmc = undefined;
+    isInBmc = false;
     cancel();
     cancel = () => {};
   }
 
   function feed(device: string, timeout: Millis): void {
-    inBmc = device === BMC_WATCHDOG ? { fedAt: timeline.now, timeout } : undefined;
+    isInBmc = device === BMC_WATCHDOG;
     cancel();
     cancel = timeline.after(timeout, () => expire('hardware'));
   }
@@ -222,19 +208,8 @@ export function createSimWatchdog(
   }
 
   return {
-    timer() {
-      if (inBmc === undefined) return undefined;
-      // The BMC's ticks are not aligned with the time at which it was fed.
-      const { tick, speed } = bmcClock;
-      const ticks = Math.floor((timeline.now * speed) / tick) - Math.floor((inBmc.fedAt * speed) / tick);
-      return { initialMs: inBmc.timeout, remainingMs: Math.max(0, inBmc.timeout - ticks * tick) };
-    },
-    unfedFor: () => timeline.now - (inBmc?.fedAt ?? timeline.now),
-    setClock(tick, speed) {
-      bmcClock = { tick: Math.max(1, tick), speed };
-    },
     loseTimer() {
-      const wasRunning = inBmc !== undefined;
+      const wasRunning = isInBmc;
       if (wasRunning) stop();
       return wasRunning;
     },

@@ -310,7 +310,7 @@ describe('a power loss', () => {
   });
 
   test("self-fencing is refused for a host whose only watchdog is its BMC's", async () => {
-    const watchdogs = parseWatchdogs((part) => (['local-bmc', 'bmc-device'].includes(part) ? ['yes'] : []));
+    const watchdogs = parseWatchdogs((part) => (part === 'local-bmc' ? ['yes'] : []));
     const shell = {
       run: async () => ({ code: 0, stdout: 'exists=/dev/watchdog\nisBmc=yes\n', stderr: '' }),
     } as unknown as Shell;

@@ -29,7 +29,7 @@ export interface Initialized {
 }
 
 /** The hosts share /dev, but each has its own /run. */
-const IPMI_DEVICE = '/run/ipmi0';
+export const IPMI_DEVICE = '/run/ipmi0';
 const LINKS = ['lan0', 'lan1'] as const;
 
 /** The options for `createLab`. The small BMC is used because the watchdog of ipmi_sim does not work. */

@@ -36,8 +36,6 @@ export interface LabCluster {
   readonly fenceDaemon?: string;
   /** The address of a ping target. */
   readonly ping?: string;
-  /** Timeout of <watchdog>; the daemons need `--watchdog`. */
-  readonly watchdogMs?: number;
   /** The path on the nodes. The default is the key that `writeKey` wrote. */
   readonly keyFile?: string;
 }
@@ -82,7 +80,7 @@ export function clusterText(lab: Lab, cluster: LabCluster): string {
     port: 694,
     timing: { fast_failover: 'no', ...timing },
     fenceDaemon: cluster.fenceDaemon ?? '<fence_daemon fence_loop_limit="0"/>',
-    rm: cluster.watchdogMs === undefined ? rm : `  <watchdog timeout="${cluster.watchdogMs}ms"/>\n${rm}`,
+    rm,
     nodes: lab.nodes.map((node) => ({
       name: node,
       ips: [lab.address(node, 'lan0'), lab.address(node, 'lan1')],

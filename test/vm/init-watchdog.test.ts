@@ -3,7 +3,7 @@
  * slowly on these hosts, so only the last test runs the command there. The others run its steps over SSH.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { LOAD_FILES, type TimerDriver } from '#src/admin/setup/bmc-watchdog.ts';
+import { LOAD_FILE } from '#src/admin/setup/bmc-watchdog.ts';
 import { readInventory } from '#src/admin/setup/inventory.ts';
 import { applyBmcWatchdogs, type HostChange, planBmcWatchdogs } from '#src/apps/cli/setup/bmc-watchdogs.ts';
 import type { Shell } from '#src/base/ports.ts';
@@ -39,7 +39,7 @@ afterAll(async () => {
   await lab?.destroy();
 });
 
-async function plan(driver: TimerDriver = 'ipmi_devintf'): Promise<readonly HostChange[]> {
+async function plan(): Promise<readonly HostChange[]> {
   const hosts = lab.nodes.map(async (name) => {
     const args = ['-c', `${lab.shell(name).replace(' -t ', ' -T ')} sh`];
     const shell = openShell({ file: 'sh', args, env: { PATH: process.env['PATH'] ?? '' } });
@@ -47,7 +47,7 @@ async function plan(driver: TimerDriver = 'ipmi_devintf'): Promise<readonly Host
     return { name, ips: [], reach: name, shell, inventory: await readInventory(shell, WAIT_MS) };
   });
   notes = [];
-  return planBmcWatchdogs(driver, CONFIG, await Promise.all(hosts), report);
+  return planBmcWatchdogs(CONFIG, await Promise.all(hosts), report);
 }
 
 test('a timer that runs with an action prevents the setup, and one without an action does not', async () => {
@@ -64,20 +64,11 @@ test('missing drivers are loaded now and at boot, and a second run changes nothi
   for (let run = 0; run < 2; run++)
     expect(await applyBmcWatchdogs(changes, report), notes.join('\n')).toBe(true);
   expect(await drivers()).toEqual(['i6300esb ipmi_devintf', 'i6300esb ipmi_devintf']);
-  expect(await sh('n2', `cat ${LOAD_FILES.ipmi_devintf}`)).toBe('ipmi_si\nipmi_devintf\n');
-});
-
-test('a host that joins a cluster on ipmi_watchdog gets that driver only if it has no other watchdog', async () => {
-  expect(await plan('ipmi_watchdog')).toEqual([]);
-  expect(notes.join('\n')).toContain('n2: another driver provides its /dev/watchdog');
-  await onBoth('rmmod i6300esb');
-  expect(await applyBmcWatchdogs(await plan('ipmi_watchdog'), report), notes.join('\n')).toBe(true);
-  for (const text of await onBoth('wdctl /dev/watchdog')) expect(text).toMatch(/Identity: +IPMI/);
-  await onBoth(`rmmod ipmi_watchdog; rm ${LOAD_FILES.ipmi_watchdog}; modprobe i6300esb`);
+  expect(await sh('n2', `cat ${LOAD_FILE}`)).toBe('ipmi_si\nipmi_devintf\n');
 });
 
 test('picket init writes <bmc_timer>, and leaves the watchdog of the chipset alone', async () => {
-  await onBoth(`rm ${LOAD_FILES.ipmi_devintf}`);
+  await onBoth(`rm ${LOAD_FILE}`);
   const key = await sh(
     'n1',
     `mkdir -p /root/.ssh; ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519; cat /root/.ssh/id_ed25519.pub
@@ -92,6 +83,6 @@ test('picket init writes <bmc_timer>, and leaves the watchdog of the chipset alo
     { input: `${PASSWORD}\n`, timeout: WAIT_MS },
   );
   expect(await drivers(), stderr + stdout).toEqual(['i6300esb ipmi_devintf', 'i6300esb ipmi_devintf']);
-  for (const text of await onBoth(`cat ${LOAD_FILES.ipmi_devintf} /etc/picket/cluster.xml`))
+  for (const text of await onBoth(`cat ${LOAD_FILE} /etc/picket/cluster.xml`))
     expect(text).toMatch(/ipmi_devintf.*<bmc_timer\/>/s);
 });

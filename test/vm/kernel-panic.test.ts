@@ -1,21 +1,13 @@
-/** With fast_failover, a real kernel panic is detected from the timer that the kernel's ipmi_watchdog leaves in the BMC. */
+/** With fast_failover, a real kernel panic is detected from the BMC timer, which the daemon feeds through /dev/ipmi0. */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { followEvents } from '#test/lab/control.ts';
-import {
-  boot,
-  createVmCluster,
-  lastConsoles,
-  ownerOf,
-  startPicket,
-  statusWhen,
-  together,
-} from './cluster.ts';
+import { bootTogether, createVmCluster, lastConsoles, ownerOf, statusWhen } from './cluster.ts';
 import type { VmLab } from './lab.ts';
 
 const RM = '<rm><service name="web"><process name="web" command="/bin/sleep 1000000"/></service></rm>';
 /**
  * Evidence skips the fence delay only if the command follows within a second. An emulated host often misses that, and then
- * fences in its turn after the deadtime. The wait is still shorter than the watchdog's timeout.
+ * fences in its turn after the deadtime.
  */
 const FENCE_MS = 170_000;
 /** The host stays in the panic instead of rebooting. */
@@ -26,17 +18,13 @@ let lab: VmLab;
 beforeAll(async () => {
   lab = await createVmCluster({
     rm: RM,
-    more: '<watchdog timeout="180s"/>',
+    more: '<bmc_timer/>',
     deadtime: '40s',
     fastFailover: true,
     agent: 'fence_ipmi',
-    bmcWatchdog: true,
-    later: true,
+    localBmc: true,
   });
-  await boot(lab);
-  for (const node of lab.nodes) await lab.must(node, ['modprobe', 'ipmi_watchdog']);
-  await Promise.all(lab.nodes.map((node) => startPicket(lab, node)));
-  await together(lab);
+  await bootTogether(lab);
 });
 afterEach(async ({ task }) => {
   if (task.result?.state === 'fail') console.error(await lastConsoles(lab));

@@ -17,7 +17,7 @@ import { clusterXml, read, type Written } from './support.ts';
 
 const FAST = '';
 const SLOW = 'fast_failover="no" keepalive="1s"';
-const WATCHDOG = '<watchdog timeout="60s"/>';
+const TIMER = '<bmc_timer/>';
 const BMC = (node: number): string => `<method name="ipmi"><device name="bmc${node}"/></method>`;
 const PDU: Written = {
   fence: (node) => `${BMC(node)}<method name="pdu"><device name="pdu" port="${node}"/></method>`,
@@ -31,14 +31,14 @@ function cluster(heartbeat: string, written: Written = {}, agent = 'fence_ipmi')
 
 const CLUSTERS = {
   old: cluster(SLOW),
-  'old with a watchdog': cluster(SLOW, { more: WATCHDOG }),
+  'old with a timer': cluster(SLOW, { more: TIMER }),
   fast: cluster(FAST),
-  new: cluster(FAST, { more: WATCHDOG }),
-  timer: cluster(FAST, { more: '<bmc_timer/>' }),
-  delayed: cluster(FAST, { more: `${WATCHDOG}<fence_daemon post_fail_delay="4s"/>` }),
-  three: cluster(FAST, { nodes: 3, more: WATCHDOG }),
-  'three delayed': cluster(FAST, { nodes: 3, more: `${WATCHDOG}<fence_daemon post_fail_delay="4s"/>` }),
-  witness: cluster(FAST, { more: `${WATCHDOG}<witness address="10.0.0.9"/>` }),
+  new: cluster(FAST, { more: TIMER }),
+  watchdog: cluster(FAST, { more: '<watchdog timeout="60s"/>' }),
+  delayed: cluster(FAST, { more: `${TIMER}<fence_daemon post_fail_delay="4s"/>` }),
+  three: cluster(FAST, { nodes: 3, more: TIMER }),
+  'three delayed': cluster(FAST, { nodes: 3, more: `${TIMER}<fence_daemon post_fail_delay="4s"/>` }),
+  witness: cluster(FAST, { more: `${TIMER}<witness address="10.0.0.9"/>` }),
   'witness without evidence': cluster(FAST, { more: '<witness address="10.0.0.9"/>' }),
   self: cluster(FAST, {
     nodes: 3,
@@ -65,7 +65,7 @@ const EVENTS = {
 test.each<[keyof typeof CLUSTERS, FailureKind, number]>([
   ['old', 'power-off', 1],
   ['old', 'kernel-crash', 2],
-  ['old with a watchdog', 'kernel-crash', 1],
+  ['old with a timer', 'kernel-crash', 1],
   ['fast', 'kernel-crash', 1],
   ['new', 'power-off', 1],
   ['new', 'kernel-crash', 1],
@@ -144,15 +144,20 @@ test('doctor suggests nothing that is in use or unavailable', () => {
 });
 
 test('doctor shows the conversion only for a BMC timer that is the watchdog', () => {
-  const notes = (config: ClusterConfig, isFed: boolean) => {
-    const failover = expectedFailovers({ config, ledger: new Map(), feedsBmc: () => isFed });
+  const notes = (config: ClusterConfig, isInBmc: boolean) => {
+    const failover = expectedFailovers({
+      config,
+      ledger: new Map(),
+      feedsBmc: () => false,
+      bmcResets: () => isInBmc,
+    });
     return failoverTimeNotes({ timing: { failover } } as StatusDocument);
   };
-  expect(notes(CLUSTERS.new, true)).toMatchObject([
+  expect(notes(CLUSTERS.watchdog, true)).toMatchObject([
     { nodes: ['node1', 'node2'], remedies: [expect.stringContaining('<bmc_timer/>')] },
   ]);
-  expect(notes(CLUSTERS.new, false)).toEqual([]);
-  expect(notes(CLUSTERS.timer, true)).toEqual([]);
+  expect(notes(CLUSTERS.watchdog, false)).toEqual([]);
+  expect(notes(CLUSTERS.new, true)).toEqual([]);
 });
 
 test('doctor names the node to upgrade before <bmc_timer> is added', () => {

@@ -34,7 +34,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
       },
     ],
     seeds: 1,
-    scenario: 'bmc-watchdog-stalled-node-yields',
+    scenario: 'bmc-timer-stalled-node-yields',
   },
   {
     name: 'withdrawal-is-never-lost',
@@ -62,7 +62,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
       },
     ],
     seeds: 1,
-    scenario: 'bmc-watchdog-node-stalls-after-sending-power-off',
+    scenario: 'bmc-timer-node-stalls-after-sending-power-off',
   },
   {
     name: 'self-fence-too-early',

@@ -4,7 +4,6 @@ import { commandLine } from '#src/conditions/step.ts';
 import { watchdogFlaw } from '#src/fencing/watchdog-suitability.ts';
 import { lacksMagicClose } from '#src/host/watchdog/watchdog-driver.ts';
 import { readFacts } from './facts.ts';
-import { IS_BMC_DEVICE } from './watchdog-inventory.ts';
 
 export interface Unsuitable {
   /** The cause and its remedy. */
@@ -35,7 +34,6 @@ export async function checkSelfWatchdog(
     );
   const found = watchdogFlaw({
     identity,
-    isFile: false,
     isBmc: isBmc !== '' && device === '/dev/watchdog',
     stopsOnCrash: options !== '' && nowayout === '0' && lacksMagicClose(options),
   });
@@ -55,7 +53,9 @@ function readWatchdog(shell: Shell, device: string) {
     `cat /sys/class/watchdog/$(readlink -f ${path} | sed 's,.*/,,; s/^watchdog$/&0/')/${name}`;
   return readFacts(shell, {
     exists: `ls ${path}`,
-    isBmc: `${IS_BMC_DEVICE} && echo yes`,
+    // Any driver other than ipmi_watchdog that provides /dev/watchdog also has watchdog0.
+    isBmc:
+      '[ -d /sys/module/ipmi_watchdog ] && [ -c /dev/watchdog ] && [ ! -e /sys/class/watchdog/watchdog0 ] && echo yes',
     identity: attribute('identity'),
     state: attribute('state'),
     nowayout: attribute('nowayout'),

@@ -1,6 +1,5 @@
 /**
- * Tracks the gaps in feeding the BMC timer, which a peer may read as evidence of a stall. It serves both ways
- * to feed that timer: `<bmc_timer>` (timer-feeder.ts), and `<watchdog>` on ipmi_watchdog (watchdog-controller.ts).
+ * Tracks the gaps in feeding the BMC timer, which a peer may read as evidence of a stall.
  *
  * After a long gap between two feedings, this node yields to its peer (fencing/bmc-watchdog.ts). A BMC that hangs or is
  * slow causes such gaps continually, so the node would never fence. It therefore stops announcing the timer in its
@@ -37,7 +36,7 @@ export interface GapTrackerDeps extends Pick<NodeContext, 'clock' | 'config'> {
   readonly acknowledgedAt: () => Millis;
 }
 
-export interface Feeder {
+interface Feeder {
   state(): {
     /** Whether the BMC timer is being fed, and the last attempt has not failed. */
     readonly isFed: boolean;
@@ -50,7 +49,7 @@ export interface Feeder {
   feedNow(): void;
 }
 
-export interface GapTracker extends OwnTimer {
+interface GapTracker extends OwnTimer {
   /** Must be called if an earlier daemon may have announced the timer, which has not been fed since. */
   inherit(): void;
   /** Must be called when the BMC has confirmed a feeding, before the state of the feeder changes. */
@@ -150,14 +149,9 @@ export function createGapTracker(deps: GapTrackerDeps, feeder: Feeder): GapTrack
   };
 }
 
-/** A node uses one way to feed its timer at a time, but a gap of the other way may be recent. */
-export function eitherTimer(timers: readonly (OwnTimer | undefined)[]): OwnTimer {
-  const all = timers.filter((timer) => timer !== undefined);
-  return {
-    feedsBmc: () => all.map((timer) => timer.feedsBmc()).includes(true),
-    async feedBeforeFence() {
-      await Promise.all(all.map((timer) => timer.feedBeforeFence()));
-    },
-    stalledUntil: () => Math.max(...all.map((timer) => timer.stalledUntil())),
-  };
-}
+/** The timer of a host that has no interface to its BMC. */
+export const NO_TIMER: OwnTimer = {
+  feedsBmc: () => false,
+  feedBeforeFence: async () => {},
+  stalledUntil: () => -Infinity,
+};

@@ -28,7 +28,7 @@ import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
-import { eitherTimer, type OwnTimer } from './bmc-timer.ts';
+import { NO_TIMER, type OwnTimer } from './bmc-timer.ts';
 import { keeperKeys, keeperSettings } from './keeper-settings.ts';
 import { createNoQuorum } from './no-quorum.ts';
 import { yieldToPeer } from './precedence.ts';
@@ -201,7 +201,6 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       ...deps,
       self: deps.self.id,
       watchdogs,
-      acknowledgedAt,
       notes: createWatchdogNotes(ports.files, `${deps.runDirectory}/watchdog.json`, log),
       test:
         path === undefined
@@ -386,7 +385,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       return 'a node that is fenced by its watchdog brings up its DRBD devices only after joining the cluster';
     },
     watchdog,
-    bmcTimer: eitherTimer([watchdog, feeder]),
+    bmcTimer: feeder ?? NO_TIMER,
     async left() {
       await watchdog?.left();
       await feeder?.left();

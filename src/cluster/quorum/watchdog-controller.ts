@@ -31,7 +31,6 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { WatchdogConfig } from '#src/config/model.ts';
 import { unfedLimit } from '#src/fencing/bmc-watchdog.ts';
 import { type WatchdogFlaw, watchdogFlaw } from '#src/fencing/watchdog-suitability.ts';
-import { createGapTracker, type GapTrackerDeps, type OwnTimer } from './bmc-timer.ts';
 import { createSoftwareReset, resetDelay } from './software-reset.ts';
 import {
   dueAction,
@@ -48,10 +47,9 @@ import type { WatchdogTest } from './watchdog-test.ts';
 
 export interface WatchdogControllerDeps
   extends Pick<
-      NodeContext,
-      'clock' | 'log' | 'config' | 'emit' | 'self' | 'boot' | 'ledger' | 'epoch' | 'sendReport'
-    >,
-    GapTrackerDeps {
+    NodeContext,
+    'clock' | 'log' | 'config' | 'emit' | 'self' | 'boot' | 'ledger' | 'epoch' | 'sendReport'
+  > {
   readonly watchdogs: Watchdogs;
   readonly notes: WatchdogNotes;
   readonly test?: WatchdogTest | undefined;
@@ -69,7 +67,7 @@ export interface WatchdogControllerDeps
   readonly refused: () => void;
 }
 
-export interface WatchdogController extends OwnTimer {
+export interface WatchdogController {
   /** Takes over the previous daemon's watchdog, or opens it. Never rejects, and retries if the open fails. */
   begin(): Promise<void>;
   /** Must be called when the ledger or the view has changed, because the terms may need to be published again. */
@@ -121,25 +119,10 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   let isTakenOver = false;
   let hasLeft = false;
   let lastSupport: Millis | undefined;
-  let pendingFeed: Promise<void> = Promise.resolve();
   let pendingOpen: Promise<void> = Promise.resolve();
   let timer: Cancel = () => {};
   const stallLimit = (): Millis => unfedLimit(deps.config().heartbeat);
   const isReleased = (): boolean => state.phase === 'released';
-  /** A feeder process keeps the BMC timer running while the daemon stalls, so the peer must not rely on it. */
-  const isEvidence = (): boolean => usesBmc && !state.settings.hasFeeder;
-  const gaps = createGapTracker(deps, {
-    state: () => ({
-      isFed: isEvidence() && state.phase === 'fed',
-      fedAt: state.fedAt,
-      timeout: state.settings.timeout,
-      pending: state.feeding && { began: state.feeding.began, done: pendingFeed },
-    }),
-    feedNow() {
-      timer();
-      tick();
-    },
-  });
 
   const softwareReset = createSoftwareReset({
     clock,
@@ -229,7 +212,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     } else if (action.type === 'open') pendingOpen = open();
     else if (action.type === 'give-up') fail(action.why);
     else if (action.type === 'feed')
-      pendingFeed = feed(action.device, now, Math.min(action.expires, now + stallLimit()));
+      void feed(action.device, now, Math.min(action.expires, now + stallLimit()));
     if (
       state.device !== undefined &&
       note !== undefined &&
@@ -258,10 +241,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       const { timeout, identity } = device;
       note = next;
       send({ type: 'opened', device, settings: { ...settings, timeout } });
-      // Next to <bmc_timer>, the plain file of a lab represents the watchdog of the chipset.
-      usesBmc = device.isBmc && !(device.isFile && deps.config().bmcTimer !== undefined);
-      // A running watchdog has not been fed since the previous daemon exited, or since feeding failed.
-      if (isEvidence() && isRunning) gaps.inherit();
+      usesBmc = device.isBmc;
       const message = `watchdog ${settings.device} (${identity}) is armed and will reset this node if it is not fed for ${seconds(timeout)}${latestReset(device) > timeout ? ' (twice as long on some boards)' : ''}`;
       emit({ name: 'watchdog.armed', message, data: { timeout, identity } });
       if (timeout !== settings.timeout) await writeNote({ ...next, timeout });
@@ -284,7 +264,6 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       if (isCurrent && typeof result === 'string') fail(result);
       return;
     }
-    if (isEvidence()) gaps.confirmed(began);
     const isLate = clock.now() > deadline && !state.settings.hasFeeder;
     if (isLate && !judgeFeeding(observe(state.settings)).feed) close();
     send({ type: 'fed' });
@@ -373,9 +352,6 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       true,
     overdueAt: softwareReset.overdueAt,
     usesBmc: () => usesBmc,
-    feedsBmc: gaps.feedsBmc,
-    feedBeforeFence: gaps.feedBeforeFence,
-    stalledUntil: gaps.stalledUntil,
     forbidsStart() {
       const { strict, lease } = state.settings;
       if (strict && !isFresh(clock.now(), lease, support()))
@@ -446,7 +422,6 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       ...blocked(),
       ...softwareReset.warnings(),
       ...keeperWarnings(),
-      ...gaps.warnings(),
     ],
     stop() {
       timer();

@@ -94,5 +94,7 @@ export interface Observations {
     readonly links: readonly LinkTiming[];
     readonly traffic: { readonly longestPause: Millis; readonly failed: number };
     readonly feedsBmc: boolean;
+    /** Whether this node's `<watchdog>` is the timer of its BMC. */
+    readonly bmcResets: boolean;
   };
 }

@@ -148,7 +148,8 @@ export function observe(
       return {
         links: membership.timings,
         traffic: membership.traffic,
-        feedsBmc: quorum.bmcTimer.feedsBmc() === true,
+        feedsBmc: quorum.bmcTimer.feedsBmc(),
+        bmcResets: quorum.watchdog?.usesBmc() === true,
       };
     },
   };

@@ -24,7 +24,7 @@ import { openFeeder, type WatchdogFacts } from './watchdog-feeder.ts';
 const FEED = '\0';
 const STOP = 'V';
 
-const PLAIN_FILE = { identity: 'a plain file', isFile: true, isBmc: true, nowayout: false };
+const PLAIN_FILE = { identity: 'a plain file', isFile: true, isBmc: false, nowayout: false };
 
 /** `instead` overrides the requested device. A lease requires `feeder`. */
 export function createWatchdogs(

@@ -29,6 +29,8 @@ export interface FailoverInput {
   readonly ledger: Ledger;
   /** Whether the node reports that it feeds its BMC timer. */
   readonly feedsBmc: (node: NodeId) => boolean;
+  /** Whether the node is known to use the timer of its BMC as its `<watchdog>`. */
+  readonly bmcResets?: (node: NodeId) => boolean;
   /** Whether the node is a peer outside the active view. */
   readonly isAbsent?: (node: NodeId) => boolean;
 }
@@ -69,7 +71,7 @@ export function expectedFailovers(input: FailoverInput): readonly ExpectedFailov
     return {
       node: node.name,
       bmcWatchdog,
-      ...(isFed && input.config.bmcTimer === undefined && { bmcResets: true }),
+      ...(input.bmcResets?.(node.id) && input.config.bmcTimer === undefined && { bmcResets: true }),
       ...(isAssumed && { assumedFence: ASSUMED_OFF_MS }),
       failures,
     };
@@ -109,7 +111,7 @@ function measuredLatency({ config, ledger }: FailoverInput, node: NodeId): Laten
 
 function byDevice(input: FailoverInput, node: NodeConfig, kind: FailureKind): Phases | undefined {
   const { config } = input;
-  const { heartbeat, fencing, watchdog } = config;
+  const { heartbeat, fencing } = config;
   // A BMC without power adds no time, because it is checked when its node is late and is then tried last.
   const devices = deviceMethods(node).find(
     (method) => kind !== 'power-loss' || powerLossOf({ ...node, fence: [method] }, config).survives !== 'no',
@@ -145,8 +147,7 @@ function byDevice(input: FailoverInput, node: NodeConfig, kind: FailureKind): Ph
     return { detect, wait: grace, fence };
   if (detect < heartbeat.deadtime && grace === 0) return { detect, wait: 0, fence };
   // An expired timer provides no information.
-  const timeout = config.bmcTimer === undefined ? watchdog?.timeout : evidenceTimeout(heartbeat);
-  const skipsTurn = isUnfed && (timeout ?? Infinity) > heartbeat.deadtime + grace;
+  const skipsTurn = isUnfed && evidenceTimeout(heartbeat) > heartbeat.deadtime + grace;
   const turn = skipsTurn ? 0 : fenceDelay(input, peer.id, node.id);
   return { detect, wait: Math.round(Math.max(0, silenceOf(heartbeat) + grace + turn - detect)), fence };
 }

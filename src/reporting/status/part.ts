@@ -96,7 +96,7 @@ function nodeStatus(context: PartContext): StatusDocument {
       return conditions;
     },
     get timing() {
-      const { links, traffic, feedsBmc: isFeeding } = observed.timing;
+      const { links, traffic, feedsBmc: isFeeding, bmcResets } = observed.timing;
       const feedsBmc = (id: NodeId): boolean =>
         id === self ? isFeeding : context.peer(id)?.heartbeat?.feedsBmc === true;
       const isAbsent = (id: NodeId): boolean =>
@@ -104,7 +104,7 @@ function nodeStatus(context: PartContext): StatusDocument {
       const input = { config, ledger, feedsBmc };
       return {
         ...timingStatus({ heartbeat: config.heartbeat, links, traffic, nodeName }),
-        failover: expectedFailovers({ ...input, isAbsent }),
+        failover: expectedFailovers({ ...input, isAbsent, bmcResets: (id) => id === self && bmcResets }),
         speedups: speedups(input, nodesWithout('bmc-timer', config.nodes, context)),
       };
     },

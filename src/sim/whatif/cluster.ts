@@ -10,7 +10,6 @@ import { startOrder } from '#src/config/resources/order.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
 import type { Program, Run } from '#src/sim/processes.ts';
 import { type Change, SERVICE_PROGRAM } from '#src/sim/services.ts';
-import { BMC_WATCHDOG } from '#src/sim/watchdog.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { hasResource, type LinkRoles, linkRoles } from './link-roles.ts';
@@ -64,9 +63,9 @@ const DRBD_LOSS: Millis = 2_500;
 export function createSimulatedCluster(
   given: ClusterConfig,
   times: SimulatedTimes,
-  today?: Pick<StatusDocument, 'timing' | 'nodes'>,
+  today?: Pick<StatusDocument, 'nodes'>,
 ): SimulatedCluster {
-  const config = sanitize(withBmcWatchdog(given, today));
+  const config = sanitize(given);
   const heard: Heard[] = [];
   const failing = new Set<string>();
   const realErrors = new Map<string, string>();
@@ -214,26 +213,6 @@ function immediateRun(args: readonly string[]): Run {
     exit() {},
     onKill() {},
   };
-}
-
-/**
- * cluster.xml does not name the driver of the watchdog. Without the status of a running cluster, it is assumed to be the
- * BMC's, except with self-fencing or `<bmc_timer>`, as earlier versions of `picket init` set it up.
- */
-function withBmcWatchdog(
-  config: ClusterConfig,
-  today: Pick<StatusDocument, 'timing'> | undefined,
-): ClusterConfig {
-  const { watchdog, nodes } = config;
-  const fed = today?.timing?.failover?.flatMap(({ node, bmcWatchdog }) => (bmcWatchdog === 'no' ? [] : node));
-  // All simulated nodes use the same device, and the BMC's would disable self-fencing that works in reality.
-  const isBmc =
-    config.bmcTimer === undefined &&
-    fed?.length !== 0 &&
-    !nodes.some(({ name, fence }) => fence.some(({ self }) => self === true) && !fed?.includes(name));
-  return watchdog !== undefined && isBmc
-    ? { ...config, watchdog: { ...watchdog, device: BMC_WATCHDOG } }
-    : config;
 }
 
 /** Removes settings that would reach outside the simulation or could contain a password. */

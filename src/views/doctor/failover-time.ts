@@ -39,8 +39,7 @@ function conversionNotes({ timing }: StatusDocument): readonly Note[] {
   const nodes = timing?.failover?.flatMap(({ node, bmcResets }) => (bmcResets === true ? node : [])) ?? [];
   if (nodes.length === 0) return [];
   const text = `The watchdog of ${listed(nodes)} is the BMC's, so a BMC that hangs resets its host, and self-fencing is not possible`;
-  const remedy =
-    'convert to <bmc_timer/>, which detects a crash just as quickly and never resets a host. All nodes need this version of Picket';
+  const remedy = 'convert to <bmc_timer/>, which detects a crash early and never resets a host';
   return [{ area: 'fencing', nodes, text, remedies: [remedy], procedure: CONVERSION }];
 }
 

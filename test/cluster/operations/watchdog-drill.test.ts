@@ -46,25 +46,20 @@ function expectUndisturbed(client: Client): void {
   expect(client.guests().filter(({ boots, gap }) => boots > 0 || gap > UNAFFECTED.gap)).toEqual([]);
 }
 
-test.each([{}, { withoutLease: true }, { witness: false, watchdog: 'ipmi_watchdog' }] as const)(
-  'working watchdogs pass without a fence: %o',
-  async (wiring) => {
-    const pair = await started(wiring, [1, 2]);
-    const { world } = pair;
-    // Without a witness, no node relies on a watchdog.
-    const isReliedOn = !('witness' in wiring);
-    expect(check(statusOf(world, 1)).state).toBe(isReliedOn ? 'WARNING' : 'OK');
-    expect(readinessNote(statusOf(world, 1))?.endsWith('picket drill node1 --watchdog')).toBe(isReliedOn);
-    for (const node of [1, 2]) {
-      expect(await drill(pair, node)).toBeNull();
-      expect(shown(pair, node)).toMatchObject({ drill: null, watchdog: { armed: true, tested: 'passed' } });
-    }
-    expect([powerLosses(world), statusOf(world, 1).fences]).toEqual([[1, 1], []]);
-    expect(readinessNote(statusOf(world, 1))).not.toContain('drill');
-    expect(check(statusOf(world, 1)).state).toBe('OK');
-    expectUndisturbed(pair.client);
-  },
-);
+test.each([{}, { withoutLease: true }])('working watchdogs pass without a fence: %o', async (wiring) => {
+  const pair = await started(wiring, [1, 2]);
+  const { world } = pair;
+  expect(check(statusOf(world, 1)).state).toBe('WARNING');
+  expect(readinessNote(statusOf(world, 1))?.endsWith('picket drill node1 --watchdog')).toBe(true);
+  for (const node of [1, 2]) {
+    expect(await drill(pair, node)).toBeNull();
+    expect(shown(pair, node)).toMatchObject({ drill: null, watchdog: { armed: true, tested: 'passed' } });
+  }
+  expect([powerLosses(world), statusOf(world, 1).fences]).toEqual([[1, 1], []]);
+  expect(readinessNote(statusOf(world, 1))).not.toContain('drill');
+  expect(check(statusOf(world, 1)).state).toBe('OK');
+  expectUndisturbed(pair.client);
+});
 
 test('a dead watchdog fails despite the reset in software, and only a passed drill clears that', async () => {
   const pair = await started();

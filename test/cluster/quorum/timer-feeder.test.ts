@@ -156,6 +156,70 @@ test.each<[string, Partial<State>]>([
   expect(events).toEqual(['watchdog.timer-fed', 'watchdog.timer-failed']);
 });
 
+test('a node that cannot feed before fencing is treated as stalled, because its peer may see it that way', async () => {
+  const { clock, state, start, pass } = host();
+  const feeder = await start();
+  await pass(2);
+  await feeder.feedBeforeFence();
+  expect(feeder.stalledUntil()).toBe(-Infinity);
+  await pass(0.5);
+  await turn(clock.advance(100));
+  state.error = new HostError('EIO', 'it is busy');
+  await feeder.feedBeforeFence();
+  expect(feeder.stalledUntil()).toBe(clock.now());
+});
+
+test('a slow feeding only delays a fence', async () => {
+  const { state, start, pass } = host();
+  const feeder = await start();
+  const response = Promise.withResolvers<void>();
+  state.hang = response.promise;
+  const fed = feeder.feedBeforeFence();
+  await turn();
+  await pass(1);
+  response.resolve();
+  await fed;
+  expect(feeder.stalledUntil()).toBe(-Infinity);
+});
+
+test('a fence waits for a blocked feeding only until the node is treated as stalled', async () => {
+  const { clock, state, start, pass } = host();
+  const feeder = await start();
+  await pass(2);
+  Object.assign(state, { hang: new Promise(() => {}), isPeerUp: false });
+  const fed = feeder.feedBeforeFence();
+  await turn();
+  await pass(5);
+  await fed;
+  expect([feeder.stalledUntil(), feeder.feedsBmc()]).toEqual([clock.now(), false]);
+});
+
+test('gaps that a slow BMC causes are ignored only once no peer can rely on its timer, and until it recovers', async () => {
+  const { clock, state, start, pass, problems } = host();
+  const feeder = await start();
+  state.isPeerUp = false;
+  async function feedSlowly(): Promise<void> {
+    const response = Promise.withResolvers<void>();
+    state.hang = response.promise;
+    await pass(5);
+    await turn(response.resolve());
+  }
+  await feedSlowly();
+  expect([feeder.feedsBmc(), problems()]).toEqual([true, []]);
+  await feedSlowly();
+  expect([feeder.feedsBmc(), problems()]).toEqual([false, ['watchdog.slow']]);
+  // The third of these is the first that begins a deadtime after the last announcement.
+  for (let count = 0; count < 3; count++) await feedSlowly();
+  const lastStall = clock.now();
+  await feedSlowly();
+  await feeder.feedBeforeFence();
+  expect(feeder.stalledUntil()).toBe(lastStall);
+  await pass(301);
+  expect([feeder.feedsBmc(), problems()]).toEqual([true, []]);
+  await feedSlowly();
+  expect(feeder.stalledUntil()).toBe(clock.now());
+});
+
 test('a stall of the daemon during a feeding is a gap, but is not reported as a failure of the BMC', async () => {
   const { clock, state, events, start, pass } = host();
   let stalledFor = 0;

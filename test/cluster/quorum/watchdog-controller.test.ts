@@ -21,7 +21,6 @@ function controllerWith(
     config: () => ({ ...config, watchdog: { device: '/dev/watchdog0', timeout: 10_000 } }),
     notes: { read: async () => undefined, write: async () => true, forget: async () => {} },
     supportedAt: () => undefined,
-    acknowledgedAt: () => -Infinity,
     owns: () => false,
     joining: () => false,
     mustStop: () => false,
@@ -246,64 +245,6 @@ test('temporary feeding failures do not reset the node, because feeding is retri
   await pass(3);
   expect(controller.armed()).toBe(true);
   expect(bmc.fedAt).toBeGreaterThan(5_000);
-});
-
-test('a node that cannot feed before fencing is treated as stalled, because its peer may see it that way', async () => {
-  const { clock, bmc, controller, pass } = await withBmc();
-  await pass(2);
-  await controller.feedBeforeFence();
-  expect(controller.stalledUntil()).toBe(-Infinity);
-  bmc.isDeaf = true;
-  await controller.feedBeforeFence();
-  expect(controller.stalledUntil()).toBe(clock.now());
-});
-
-test('a slow feeding only delays a fence', async () => {
-  const { bmc, controller, pass } = await withBmc();
-  const finished = Promise.withResolvers<void>();
-  bmc.hang = finished.promise;
-  const fed = controller.feedBeforeFence();
-  await turn();
-  await pass(2);
-  finished.resolve();
-  await fed;
-  expect(controller.stalledUntil()).toBe(-Infinity);
-});
-
-test('gaps that a slow BMC causes are ignored only once no peer can rely on its timer, and until it recovers', async () => {
-  const { clock, bmc, controller, pass } = await withBmc();
-  async function feedSlowly(): Promise<void> {
-    const finished = Promise.withResolvers<void>();
-    bmc.hang = finished.promise;
-    await pass(5);
-    await turn(finished.resolve());
-  }
-  await feedSlowly();
-  expect([controller.feedsBmc(), controller.warnings()]).toEqual([true, []]);
-  await feedSlowly();
-  expect([controller.feedsBmc(), controller.warnings()]).toMatchObject([false, [{ code: 'watchdog.slow' }]]);
-  // The second of these is the first that begins a deadtime after the last announcement.
-  for (let count = 0; count < 2; count++) await feedSlowly();
-  const lastStall = clock.now();
-  await feedSlowly();
-  await controller.feedBeforeFence();
-  expect(controller.stalledUntil()).toBe(lastStall);
-  await pass(301);
-  expect([controller.feedsBmc(), controller.warnings()]).toEqual([true, []]);
-  await feedSlowly();
-  expect(controller.stalledUntil()).toBe(clock.now());
-});
-
-test('a fence waits for a blocked feeding only until the node is treated as stalled', async () => {
-  const { clock, bmc, controller, pass } = await withBmc();
-  await pass(2);
-  bmc.hang = new Promise(() => {});
-  const fed = controller.feedBeforeFence();
-  await turn();
-  await pass(5);
-  await fed;
-  expect(controller.stalledUntil()).toBe(clock.now());
-  expect(controller.feedsBmc()).toBe(false);
 });
 
 test('feedings are not queued behind a blocked one, and a device that stays blocked is reported as not armed', async () => {

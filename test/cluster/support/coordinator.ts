@@ -5,7 +5,7 @@ import {
   type CoordinatorDeps,
   createCoordinator,
 } from '#src/cluster/coordinator/coordinator.ts';
-import { eitherTimer } from '#src/cluster/quorum/bmc-timer.ts';
+import { NO_TIMER } from '#src/cluster/quorum/bmc-timer.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
@@ -51,7 +51,7 @@ export function coordinatorOn(
       lacksWitness: () => false,
       isIndependent: () => false,
       isBoundByTerms: () => true,
-      bmcTimer: eitherTimer([]),
+      bmcTimer: NO_TIMER,
       witnessSilence: () => Infinity,
       permit: () => undefined,
       afterGrace: () => async () => undefined,

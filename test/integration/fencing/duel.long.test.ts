@@ -8,7 +8,7 @@ import { type Events, followEvents } from '#test/lab/control.ts';
 import { labMissing } from '#test/lab/lab.ts';
 import { SOCKET } from '#test/lab/picket.ts';
 import { withContext } from '#test/runner/deadline.ts';
-import { sample, thorough } from '#test/runner/full-length.ts';
+import { ifThorough, sample, thorough } from '#test/runner/full-length.ts';
 import { IPMI, IPMILAN, powerOrders } from '../support/fence-fixture.ts';
 import { overlaps } from '../support/witnessed.ts';
 import { type Cut, createDuel, type Duel, type Owners } from './duel.ts';
@@ -149,29 +149,28 @@ test.skipIf(missing).concurrent.each(sample(DUELS, DUELS.length, 1))(
   },
 );
 
-test
-  .skipIf(missing)
-  .concurrent(
-    'with readable BMC timers, the fence delay applies to a live peer and is skipped for a dead one',
-    { timeout: 900_000 },
-    async () => {
-      const duel = await createDuel({ fence: { agent: IPMI.agent }, watchdogMs: 60_000 });
-      const { lab } = duel;
-      let events: Events | undefined;
-      try {
-        events = followEvents(await lab.inside('n2', SOCKET));
-        let names: readonly string[] = [];
-        // The delay is rightly kept if n2 or the BMC stalls for a second during the reading.
-        for (let attempt = 0; attempt < 3 && !names.includes('fence.delay-skipped'); attempt += 1)
-          names = await fenceDeadPeer(duel, events);
-        expect(names).toEqual(['fence.started', 'fence.waiting', 'fence.delay-skipped', 'fence.shot']);
-        await runRounds(duel, thorough ? 20 : 2, SLOW_BMC_S);
-      } catch (error) {
-        console.error(await duel.logs());
-        throw error;
-      } finally {
-        events?.close();
-        await duel.destroy();
-      }
-    },
-  );
+// This runs alone, because a BMC that competes with the other duels is so slow that its node withdraws the timer.
+ifThorough(test.skipIf(missing))(
+  'with readable BMC timers, the fence delay applies to a live peer and is skipped for a dead one',
+  { timeout: 900_000 },
+  async () => {
+    const duel = await createDuel({ fence: { agent: IPMI.agent }, bmcTimer: true });
+    const { lab } = duel;
+    let events: Events | undefined;
+    try {
+      events = followEvents(await lab.inside('n2', SOCKET));
+      let names: readonly string[] = [];
+      // The delay is rightly kept if n2 or the BMC stalls for a second during the reading.
+      for (let attempt = 0; attempt < 3 && !names.includes('fence.delay-skipped'); attempt += 1)
+        names = await fenceDeadPeer(duel, events);
+      expect(names).toEqual(['fence.started', 'fence.waiting', 'fence.delay-skipped', 'fence.shot']);
+      await runRounds(duel, 20, SLOW_BMC_S);
+    } catch (error) {
+      console.error(await duel.logs());
+      throw error;
+    } finally {
+      events?.close();
+      await duel.destroy();
+    }
+  },
+);

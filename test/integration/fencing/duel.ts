@@ -11,6 +11,7 @@ import { createControlClient } from '#src/api/client.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { getStatus } from '#test/lab/control.ts';
 import { partition } from '#test/lab/faults.ts';
+import { bootScript, IPMI_DEVICE } from '#test/lab/initialized.ts';
 import { createLab, type Lab, type LabOptions } from '#test/lab/lab.ts';
 import {
   type LabCluster,
@@ -60,8 +61,7 @@ export interface Duel {
   destroy(): Promise<void>;
 }
 
-/** With `watchdogMs` each daemon feeds the watchdog of its BMC. */
-type Fencing = Pick<LabCluster, 'fence' | 'fenceDaemon' | 'watchdogMs'>;
+type Fencing = Pick<LabCluster, 'fence' | 'fenceDaemon'> & { readonly bmcTimer?: boolean };
 
 const TIMEOUT_MS = 60_000;
 /** The polling interval, which keeps the test from loading the daemons. */
@@ -70,8 +70,7 @@ const SERVICES = ['a', 'b'] as const;
 
 /** Builds the lab, boots both nodes, and resolves when they are members. Cleans up on failure. */
 export async function createDuel(fencing: Fencing, bmcs: Pick<LabOptions, 'protocols'> = {}): Promise<Duel> {
-  const { watchdogMs } = fencing;
-  const options = { ...bmcs, ...(watchdogMs && { smallBmc: { watchdogMs } }) };
+  const options = { ...bmcs, ...(fencing.bmcTimer && { smallBmc: {} }) };
   return startDuel(options, (lab, services) => install(lab, services, fencing));
 }
 
@@ -106,19 +105,18 @@ async function witnessedServices({ shared }: Lab): Promise<string> {
   return services.join('\n');
 }
 
-async function install(lab: Lab, services: string, fencing: Fencing): Promise<void> {
+async function install(lab: Lab, services: string, { bmcTimer, ...fencing }: Fencing): Promise<void> {
+  const timer = bmcTimer ? `<bmc_timer device="${IPMI_DEVICE}"/>` : '';
   await writeKey(lab);
   await writeCluster(lab, {
     name: 'duel',
     // The short deadtime saves time in a thorough run, but a stall would cause an unplanned fence in a normal one.
     timing: { keepalive: '200ms', warntime: '700ms', deadtime: thorough ? '1500ms' : '4s', initdead: '20s' },
-    rm: `  <rm auto_failback="off">\n${services}\n  </rm>`,
+    rm: `  ${timer}<rm auto_failback="off">\n${services}\n  </rm>`,
     ...fencing,
   });
-  for (const node of lab.nodes) {
-    const watchdog = fencing.watchdogMs === undefined ? '' : ` --watchdog ${lab.watchdogFile(node)}`;
-    await lab.install(node, `exec ${picketd(lab, node)}${watchdog}\n`);
-  }
+  for (const node of lab.nodes)
+    await lab.install(node, bmcTimer ? bootScript(lab, node) : `exec ${picketd(lab, node)}\n`);
 }
 
 const statusOf = async (lab: Lab, node: string): Promise<StatusDocument | undefined> => {

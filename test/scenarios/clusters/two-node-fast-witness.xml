@@ -1,7 +1,7 @@
 <!-- Two nodes with fast failover and a witness. Node 1 is the coordinator. -->
 <cluster name="fast" config_version="1">
   <heartbeat fast_failover="yes" keepalive="500ms" auth="/etc/picket/authkey"><link name="lan"/></heartbeat>
-  <watchdog device="/dev/watchdog-bmc" timeout="60s"/>
+  <bmc_timer/>
   <clusternodes>
     <clusternode name="node1" nodeid="1">
       <address link="lan" ip="10.0.0.1"/>

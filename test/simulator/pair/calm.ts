@@ -17,12 +17,7 @@ export function calmScenario(seed: number): CalmScenario {
   const dice = createDice(seed).fork();
   const trial = dice.pick([...FAULTS, ...BLACKOUTS, ...OPERATIONS]);
   const witness = trial.needs?.witness ?? dice.chance(0.5);
-  const watchdog = dice.pick<Wiring['watchdog']>([
-    'bmc',
-    'ipmi_watchdog',
-    'none',
-    witness ? 'fallback' : 'bmc',
-  ]);
+  const watchdog = dice.pick<Wiring['watchdog']>(['bmc', 'bmc', 'none', witness ? 'fallback' : 'bmc']);
   const wiring = { cable: dice.chance(0.8), witness, watchdog, guests: 2 + dice.below(4), ...trial.needs };
   return { trial, node: dice.pick(NODES), wiring: { withoutLease: dice.chance(0.25), ...wiring } };
 }

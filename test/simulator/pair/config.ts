@@ -1,16 +1,12 @@
 /** The cluster.xml of the reference pair, as `picket init` and `picket guest create` write it. */
-import { BMC_WATCHDOG } from '#src/sim/watchdog.ts';
 
 /** The choices that a buyer has when wiring the pair. */
 export interface Wiring {
   /** Without a direct cable, DRBD replicates over the LAN. */
   readonly cable: boolean;
   readonly witness: boolean;
-  /**
-   * `bmc`: the hosts feed the timers of their BMCs. `fallback`: also self-fencing, which needs a witness.
-   * `ipmi_watchdog`: the BMC timer is the watchdog, as earlier versions of `picket init` set it up.
-   */
-  readonly watchdog: 'bmc' | 'none' | 'fallback' | 'ipmi_watchdog';
+  /** `bmc`: the hosts feed the timers of their BMCs. `fallback`: also self-fencing, which needs a witness. */
+  readonly watchdog: 'bmc' | 'none' | 'fallback';
   /** The fallback is as earlier versions of `picket init` wrote it, so the daemon feeds the watchdog itself. */
   readonly withoutLease?: boolean;
   /** Each host has an outlet of a PDU as its second fence method. */
@@ -34,7 +30,6 @@ export const GUEST_MIB = 4_096;
 
 const WATCHDOGS: Readonly<Record<Wiring['watchdog'], string>> = {
   bmc: '<bmc_timer/>',
-  ipmi_watchdog: `<watchdog device="${BMC_WATCHDOG}" timeout="60s"/>`,
   none: '',
   fallback: '<bmc_timer/><watchdog/><cman no_quorum_policy="stop"/>',
 };

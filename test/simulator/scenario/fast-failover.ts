@@ -9,8 +9,6 @@ import { type Invent, type Later, later, now, pair, soon } from './faults.ts';
 /** A host that stalls for this long has crashed, because only a reset or the final repair ends the stall. */
 const FOREVER: Millis = 3_600_000;
 
-const FEEDERS = ['bmc_timer', 'bmc_timer', 'bmc_timer', 'ipmi_watchdog', 'none'] as const;
-
 /** Enables the feature with a deadtime that is much longer than the evidence needs. Most nodes feed their BMCs. */
 export function fastCluster(dice: Dice, cluster: RandomCluster): RandomCluster {
   const keepalive =
@@ -18,16 +16,12 @@ export function fastCluster(dice: Dice, cluster: RandomCluster): RandomCluster {
   const deadtime = dice.pick([6_000, 10_000, 10_000, 15_000]);
   const times = `keepalive="${keepalive}ms" deadtime="${deadtime}ms" initdead="${deadtime + 5_000}ms"`;
   let xml = cluster.xml.replace(/keepalive=.* initdead="\w+"/, `fast_failover="yes" ${times}`);
-  const device = `<watchdog device="${BMC_WATCHDOG}"`;
-  const feeder = dice.pick(FEEDERS);
-  if (feeder === 'ipmi_watchdog' && !xml.includes('<watchdog'))
-    xml = xml.replace('  <clusternodes>', `  ${device} timeout="${dice.pick(['30s', '60s'])}"/>\n$&`);
-  if (feeder === 'bmc_timer' && !xml.includes('<bmc_timer'))
+  if (dice.chance(0.8) && !xml.includes('<bmc_timer'))
     xml = xml.replace('  <clusternodes>', '  <bmc_timer/>\n$&');
   if (dice.chance(0.25)) xml = withPdu(xml);
-  // The BMC timer disables self-fencing. A few clusters combine them to verify that no node relies on the reset.
-  if ((feeder !== 'bmc_timer' && !xml.includes('<method name="self"')) || dice.chance(0.15))
-    xml = xml.replace('<watchdog timeout', `${device} timeout`);
+  // A watchdog in the BMC disables self-fencing. A few clusters combine them to verify that no node relies on the reset.
+  if (dice.chance(0.15) && xml.includes('<method name="self"'))
+    xml = xml.replace('<watchdog timeout', `<watchdog device="${BMC_WATCHDOG}" timeout`);
   return { ...cluster, xml, keepalive, deadtime };
 }
 

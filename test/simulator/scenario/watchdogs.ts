@@ -4,7 +4,6 @@
  */
 import type { Planned } from '#src/sim/action.ts';
 import { createDice, type Dice } from '#src/sim/random.ts';
-import { BMC_WATCHDOG } from '#src/sim/watchdog.ts';
 import type { RandomCluster } from './cluster.ts';
 import { hasFeature } from './features.ts';
 
@@ -19,9 +18,9 @@ export function withWatchdogs(seed: number, cluster: RandomCluster): RandomClust
   const timeout = dice.pick(['4s', '6s', '10s']);
   const isMajority = cluster.nodes.length > 2 || cluster.witness;
   // In a fence race, each node reads its peer's BMC timer.
-  const device = !isMajority && dice.chance(0.75) ? ` device="${BMC_WATCHDOG}"` : '';
-  const lease = device === '' && hasFeature(seed, 'watchdogLeases') ? ' lease="8s"' : '';
-  const watchdog = `  <watchdog${device} timeout="${timeout}"${lease}/>\n`;
+  const timer = !isMajority && dice.chance(0.75) ? '<bmc_timer/>' : '';
+  const lease = timer === '' && hasFeature(seed, 'watchdogLeases') ? ' lease="8s"' : '';
+  const watchdog = `  ${timer}<watchdog timeout="${timeout}"${lease}/>\n`;
   const xml = cluster.xml.replace('  <clusternodes>', `${watchdog}  <clusternodes>`);
   return { ...cluster, xml: isMajority ? withSelf(dice, xml) : xml };
 }
@@ -37,7 +36,7 @@ export function untestedWatchdogs(seed: number, { xml, nodes }: RandomCluster): 
 
 /** Lets the nodes of a pair feed the timers of their BMCs, which shortens their fence race. */
 export function withBmcTimer(seed: number, cluster: RandomCluster): RandomCluster {
-  if (!hasFeature(seed, 'bmcTimer') || cluster.nodes.length !== 2 || cluster.xml.includes(BMC_WATCHDOG))
+  if (!hasFeature(seed, 'bmcTimer') || cluster.nodes.length !== 2 || cluster.xml.includes('<bmc_timer'))
     return cluster;
   return { ...cluster, xml: cluster.xml.replace('  <clusternodes>', '  <bmc_timer/>\n$&') };
 }

@@ -23,7 +23,6 @@ import { retryTemporary } from '#src/api/client-error.ts';
 import { errorMessage } from '#src/base/ports.ts';
 import { listed } from '#src/conditions/format.ts';
 import { omittedGuests } from '#src/config/backup.ts';
-import { isUnsafeRetention } from '#src/config/backup-recipes.ts';
 import { heldGuests } from '#src/config/edit/held-guests.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { createClock } from '#src/host/clock.ts';
@@ -66,10 +65,6 @@ export async function backUpGuests(
     if (schedule !== undefined && !dryRun) await reportMisconfigured(client, error);
     throw error;
   });
-  if (isUnsafeRetention(after ?? ''))
-    warn(
-      'the command of --after also deletes the backups of any other cluster that uses this target. Replace it with --keep',
-    );
   const { location: target, keep } = settings;
   const reporter = createBackupReporter(client, { target, warn });
   const interrupted = interruption();

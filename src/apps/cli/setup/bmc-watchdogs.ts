@@ -1,11 +1,11 @@
 /** Prepares the hosts of `picket init` and `picket node add` for feeding the timers of their BMCs. */
 import {
+  DRIVER,
   findObstacle,
-  LOAD_FILES,
+  LOAD_FILE,
   loadDriver,
   type Obstacle,
   persistDriver,
-  type TimerDriver,
 } from '#src/admin/setup/bmc-watchdog.ts';
 import type { SetupHost } from '#src/admin/setup/hosts.ts';
 import type { Shell } from '#src/base/ports.ts';
@@ -17,33 +17,21 @@ import { findNode } from '#src/config/node-names.ts';
 export interface HostChange {
   readonly name: string;
   readonly shell: Shell;
-  readonly driver: TimerDriver;
 }
 
 type Report = (text: string) => void;
 
 const LATER = 'To set it up later, see docs/watchdog.md.';
 
-/** The driver that a host needs to feed its BMC timer in the same way as the `members` of this cluster. */
-export function timerDriverOf(
-  { watchdog, bmcTimer }: ClusterConfig,
-  members: readonly Pick<SetupHost, 'inventory'>[],
-): TimerDriver | undefined {
-  if (bmcTimer !== undefined) return 'ipmi_devintf';
-  const isBmc = members.some(({ inventory }) => inventory?.watchdogs.isBmcDevice === true);
-  return watchdog?.device === '/dev/watchdog' && isBmc ? 'ipmi_watchdog' : undefined;
-}
-
 /** Reports and returns the changes, or reports the obstacles and returns no changes. Nothing is modified. */
 export function planBmcWatchdogs(
-  driver: TimerDriver,
   config: ClusterConfig,
   hosts: readonly SetupHost[],
   report: Report,
 ): readonly HostChange[] {
   const plans = hosts.map((host) => ({
     name: host.name,
-    ...planHost(driver, host, findNode(config.nodes, host.name)),
+    ...planHost(host, findNode(config.nodes, host.name)),
   }));
   const obstacles = plans.filter((plan) => 'why' in plan);
   const changes = plans.filter((plan) => 'shell' in plan);
@@ -54,41 +42,36 @@ export function planBmcWatchdogs(
     report(`  ${LATER}`);
     return [];
   }
-  const cost =
-    driver === 'ipmi_devintf'
-      ? 'It never resets a host, but a host that freezes for that long is fenced'
-      : 'It also resets a host whose daemon or BMC hangs';
-  report(`The BMC timer lets the other nodes detect a crashed host within about 2 s. ${cost}.`);
   report(
-    `  ${listed(changes.map(({ name }) => name))}: load ${driver} at every boot (${LOAD_FILES[driver]}). To decline, use --no-bmc-watchdog.`,
+    'The BMC timer lets the other nodes detect a crashed host within about 2 s. It never resets a host, but a host that freezes for that long is fenced.',
+  );
+  report(
+    `  ${listed(changes.map(({ name }) => name))}: load ${DRIVER} at every boot (${LOAD_FILE}). To decline, use --no-bmc-watchdog.`,
   );
   return changes;
 }
 
 function planHost(
-  driver: TimerDriver,
   { inventory, shell }: SetupHost,
   node: NodeConfig | undefined,
 ): Obstacle | Omit<HostChange, 'name'> {
   if (shell === undefined || inventory === undefined || node === undefined)
     return { why: 'it cannot be inspected without an SSH login as root' };
-  return findObstacle(driver, inventory.watchdogs, node) ?? { shell, driver };
+  return findObstacle(inventory.watchdogs, node) ?? { shell };
 }
 
 /** Returns whether every host now has the device. Otherwise no file is changed on any host. */
 export async function applyBmcWatchdogs(changes: readonly HostChange[], report: Report): Promise<boolean> {
-  for (const { name, shell, driver } of changes) {
-    const why = await loadDriver(shell, driver);
+  for (const { name, shell } of changes) {
+    const why = await loadDriver(shell);
     if (why === undefined) continue;
     report(`Cannot set up the BMC timer on ${name}: ${oneLine(why)}. ${LATER}`);
     return false;
   }
-  for (const { name, shell, driver } of changes) {
-    const why = await persistDriver(shell, driver);
+  for (const { name, shell } of changes) {
+    const why = await persistDriver(shell);
     if (why !== undefined)
-      report(
-        `${name} may not load ${driver} at boot: ${oneLine(why)}. Add that name to ${LOAD_FILES[driver]}`,
-      );
+      report(`${name} may not load ${DRIVER} at boot: ${oneLine(why)}. Add that name to ${LOAD_FILE}`);
   }
   return true;
 }

@@ -26,7 +26,7 @@ import { isStandIn } from '#src/libvirt/stand-in-name.ts';
 import { columns } from '#src/views/columns.ts';
 import { drbdResourcesOf } from '#src/views/web/storage.ts';
 import { awaitMembers } from './await-members.ts';
-import { applyBmcWatchdogs, type HostChange, planBmcWatchdogs, timerDriverOf } from './bmc-watchdogs.ts';
+import { applyBmcWatchdogs, type HostChange, planBmcWatchdogs } from './bmc-watchdogs.ts';
 import { confirmPlan } from './confirm-plan.ts';
 import { gatherAnswers, gatherHosts } from './gather.ts';
 import { WITHOUT_FENCING } from './gather-bmcs.ts';
@@ -211,7 +211,7 @@ async function showProposal(
   const plain = { ...(await firstPlan(answers, hosts, random)), witness };
   const hasBmc = hosts.some(({ inventory }) => inventory?.watchdogs.hasBmc === true);
   const wantsTimer = hasBmc && options.bmcWatchdog !== false;
-  const changes = wantsTimer ? planBmcWatchdogs('ipmi_devintf', plain.config, plain.hosts, report) : [];
+  const changes = wantsTimer ? planBmcWatchdogs(plain.config, plain.hosts, report) : [];
   const plan =
     changes.length > 0
       ? { ...(await firstPlan({ ...answers, bmcWatchdog: true }, hosts, random)), witness }
@@ -236,12 +236,9 @@ async function storeDestinations(shell: Shell, { config, hosts, witness }: Plan)
 
 /** Loads the driver for the BMC timer on each host that may lack it, as after a reinstallation. */
 async function withBmcWatchdogs(plan: Plan, options: InitOptions, ports: SetupPorts): Promise<Plan> {
-  const driver = options.bmcWatchdog === false ? undefined : timerDriverOf(plan.config, plan.hosts);
-  const hosts = plan.hosts.filter(
-    ({ inventory }) => inventory?.picket === 'installed' && !inventory.watchdogs.isBmcDevice,
-  );
-  if (driver === undefined || hosts.length === 0) return plan;
-  const changes = planBmcWatchdogs(driver, plan.config, hosts, ports.report);
+  const hosts = plan.hosts.filter(({ inventory }) => inventory?.picket === 'installed');
+  if (options.bmcWatchdog === false || plan.config.bmcTimer === undefined || hosts.length === 0) return plan;
+  const changes = planBmcWatchdogs(plan.config, hosts, ports.report);
   if (options.dryRun !== true) await applyBmcWatchdogs(changes, ports.report);
   return plan;
 }

@@ -1,6 +1,5 @@
 /** `picket node add|remove`: prepares the hosts over SSH, and then performs the steps of `picket config apply`. */
 import { isProblem, readHost } from '#src/admin/setup/answers.ts';
-import type { TimerDriver } from '#src/admin/setup/bmc-watchdog.ts';
 import { CLUSTER_FILE, good, supportingFiles } from '#src/admin/setup/cluster-files.ts';
 import { addNode, removeNode } from '#src/admin/setup/edit-nodes.ts';
 import { fencingSummary, powerLossLines, withoutSecrets } from '#src/admin/setup/fencing-summary.ts';
@@ -42,7 +41,7 @@ import {
 } from '#src/preflight/drbd/stranded-copies.ts';
 import { unchanged } from '../shared/if-needed.ts';
 import { awaitMembers } from './await-members.ts';
-import { applyBmcWatchdogs, planBmcWatchdogs, timerDriverOf } from './bmc-watchdogs.ts';
+import { applyBmcWatchdogs, planBmcWatchdogs } from './bmc-watchdogs.ts';
 import { type ChangeOptions, currentConfig, isAgreed, type Standing } from './change.ts';
 import { joinHost } from './gather.ts';
 import { gatherFencing } from './gather-fencing.ts';
@@ -127,8 +126,8 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
     if (shell === undefined) throw new CliError(`copying the files to ${name} requires SSH access as root`);
     if (options.json !== true) for (const line of powerLossLines(grown, [name])) printError(line);
     for (const line of [...wiringLines(grown, name), ...(await poolLines(hosts, name))]) ports.report(line);
-    const driver = options.bmcWatchdog === false ? undefined : await timerDriver(config, hosts);
-    const watchdogs = driver === undefined ? [] : planBmcWatchdogs(driver, grown, [fresh], ports.report);
+    const wantsTimer = options.bmcWatchdog !== false && config.bmcTimer !== undefined;
+    const watchdogs = wantsTimer ? planBmcWatchdogs(grown, [fresh], ports.report) : [];
     return applyChange(session, {
       edited,
       why: `node ${name} was added`,
@@ -384,16 +383,6 @@ async function statusOn(shell: Shell): Promise<StatusDocument | undefined> {
   // Without a daemon, the command prints an error object.
   const status = parseJson<StatusDocument | null>(stdout);
   return status?.nodes === undefined ? undefined : status;
-}
-
-async function timerDriver(
-  config: ClusterConfig,
-  hosts: readonly DaemonHost[],
-): Promise<TimerDriver | undefined> {
-  // Only the members' drivers show whether a <watchdog> is the BMC's.
-  const inspected = config.watchdog === undefined || config.bmcTimer !== undefined ? [] : hosts;
-  const members = inspected.map(async ({ shell }) => ({ inventory: await readInventory(shell) }));
-  return timerDriverOf(config, await Promise.all(members));
 }
 
 function missingOptions({ yes, dryRun }: ChangeOptions, { asker }: SetupPorts): string[] {
