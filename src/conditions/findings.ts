@@ -1,6 +1,6 @@
 /** The codes of `picket doctor` that are not conditions: advice, details, and the reasons why there is no status. */
 export const FINDINGS = {
-  'backup.unsafe-retention': 'The command after a scheduled backup can delete the backups of other clusters.',
+  'backup.unsafe-retention': 'No longer reported. `picket check` warns about such a command in cluster.xml.',
   'clock.not-synchronized': 'The clock of a host is not synchronized.',
   'config.unreadable': 'cluster.xml is missing or cannot be read.',
   'daemon.crashed': 'systemd has restarted picketd after an error.',

@@ -1,5 +1,4 @@
 /** Recognizes the retention commands from the manual of 0.2.0, which also delete the backups of other clusters. */
-import { parseVariables } from '#src/base/environment-file.ts';
 
 /** `--host` is not sufficient, because clusters can have the same name. */
 export function isUnsafeRetention(command: string): boolean {
@@ -8,7 +7,3 @@ export function isUnsafeRetention(command: string): boolean {
 }
 
 export const BACKUP_SETTINGS = '/etc/picket/backup.env';
-
-export function hasUnsafeRetention(settings: string): boolean {
-  return isUnsafeRetention(parseVariables(settings)['AFTER'] ?? '');
-}

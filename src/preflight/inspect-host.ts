@@ -4,7 +4,6 @@ import type { ClockFacts, DiskFacts, HostFacts, MissingProbe } from '#src/api/ty
 import type { Clock, Commands, Files } from '#src/base/ports.ts';
 import { readDistribution } from '#src/conditions/packages.ts';
 import type { Area } from '#src/conditions/types.ts';
-import { BACKUP_SETTINGS, hasUnsafeRetention } from '#src/config/backup-recipes.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { type AskPorts, answerOf, ask } from './ask-host.ts';
@@ -64,10 +63,8 @@ export async function inspectHost(
       services,
     ),
   ]);
-  const backupSettings = await ports.files.read(BACKUP_SETTINGS).catch(() => undefined);
   return {
     ...(unit && { unit }),
-    ...(hasUnsafeRetention(new TextDecoder().decode(backupSettings)) && { unsafeRetention: true }),
     ...(clock && { clock }),
     ...(disk && { disk }),
     ...(missingProbes.length > 0 && { missingProbes }),

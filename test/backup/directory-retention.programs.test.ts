@@ -5,7 +5,7 @@ import type { Description } from '#src/admin/backup/manifest.ts';
 import { openStore } from '#src/admin/backup/open.ts';
 import { requireNothingExpired } from '#src/admin/backup/retention/default-policy.ts';
 import { parsePolicy } from '#src/admin/backup/retention/policy.ts';
-import { hasUnsafeRetention } from '#src/config/backup-recipes.ts';
+import { isUnsafeRetention } from '#src/config/backup-recipes.ts';
 import { backUp, DESCRIPTION, expire, OTHER_UUID, OWN, scratchDirectory } from './fixtures.ts';
 
 function setUp() {
@@ -124,15 +124,13 @@ test('a clock that jumps ahead does not expire the recent backups', () => {
 });
 
 test.each([
-  [`AFTER="${FORGET}"`, true],
+  [FORGET, true],
   [
-    `AFTER='for guest in /mnt/backup/*/; do\n find "$guest" -maxdepth 1 -print0 | sort -z | head -z -n -7 | xargs -0 rm -rf; done'`,
+    'for guest in /mnt/backup/*/; do\n find "$guest" -maxdepth 1 -print0 | sort -z | head -z -n -7 | xargs -0 rm -rf; done',
     true,
   ],
-  [' AFTER = restic forget --host pair \\\n --keep-last 3\r\n', true],
-  [`#AFTER="${FORGET}"`, false],
-  [`AFTER="${FORGET}"\nAFTER=\n# ${FORGET}`, false],
-  ['AFTER="restic forget --tag cluster=1a2b --keep-last 3"', false],
-])('%j deletes the backups of other clusters: %s', (line, expected) => {
-  expect(hasUnsafeRetention(line)).toBe(expected);
+  ['restic forget --host pair --keep-last 3', true],
+  ['restic forget --tag cluster=1a2b --keep-last 3', false],
+])('%j deletes the backups of other clusters: %s', (command, expected) => {
+  expect(isUnsafeRetention(command)).toBe(expected);
 });

@@ -12,7 +12,7 @@ export interface HostFacts {
   readonly disk?: DiskFacts;
   /** The slowest write to the state directory in the last hour; absent if it is not measured. */
   readonly slowest?: SlowWrite;
-  /** The scheduled backup runs a command that also deletes the backups of other clusters. */
+  /** Only a 0.3.0 node reports this: AFTER in backup.env also deletes the backups of other clusters. */
   readonly unsafeRetention?: boolean;
   /** The missing programs that would detect a duplicate service address. Absent if there are none. */
   readonly missingProbes?: readonly MissingProbe[];

@@ -7,7 +7,6 @@ import { bytes, listed, times } from '#src/conditions/format.ts';
 import { legacy, legacyKeyProblem, legacyProblem } from '#src/conditions/legacy.ts';
 import { lowSpace } from '#src/conditions/low-space.ts';
 import type { Area } from '#src/conditions/types.ts';
-import { BACKUP_SETTINGS } from '#src/config/backup-recipes.ts';
 import {
   clocksDiffer,
   failedCheck,
@@ -69,7 +68,7 @@ function withoutReport({
 
 /** The host checks, which also work when the daemon is not running. */
 export function hostFindings(node: string, facts: HostFacts, now: Millis): readonly Finding[] {
-  const { unit, clock, disk, slowest, missingProbes = [], unsafeRetention } = facts;
+  const { unit, clock, disk, slowest, missingProbes = [] } = facts;
   const found = systemProblems(node, facts).map(problemFinding);
   const advise = (
     code: Finding['code'],
@@ -109,10 +108,6 @@ export function hostFindings(node: string, facts: HostFacts, now: Millis): reado
     const by =
       clock.by === '' ? 'no NTP service is running' : `${clock.by} is running but has not set the time`;
     advise('clock.not-synchronized', 'clocks', `the clock is not synchronized: ${by}`, clock.mend);
-  }
-  if (unsafeRetention === true) {
-    const text = `AFTER in ${BACKUP_SETTINGS} also deletes the backups of any other cluster that uses the same target. Replace it with KEEP=7 or KEEP=within=2d,daily=7,weekly=4,monthly=6`;
-    advise('backup.unsafe-retention', 'guests', text, ['vi', BACKUP_SETTINGS]);
   }
   for (const { program, install } of missingProbes) {
     const text = `cannot detect duplicate service addresses without ${program}`;
