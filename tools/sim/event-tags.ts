@@ -111,7 +111,7 @@ export const EVENT_TAGS: Readonly<Record<string, Tags>> = {
     drill: /drill/,
     'cannot-store': /cannot store/,
     'timed-out': /timed out|respond in time/,
-    'outlived-fence': /kept running/,
+    'outlived-fence': /kept running after/,
     'witness-vote': /witness/,
     'no-session': /no session/,
     'daemon-exited': /picketd exited/,
