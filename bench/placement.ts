@@ -6,9 +6,9 @@ import { performance } from 'node:perf_hooks';
 import { createServiceController, type ServiceController } from '#src/cluster/services/controller.ts';
 import type { ClusterConfig, FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { UNHINDERED } from '#test/cluster/support/unhindered.ts';
 import { SILENT } from '#test/host/silent-log.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 import { options } from './lib/args.ts';
 import { progress, report, spread } from './lib/stats.ts';
 

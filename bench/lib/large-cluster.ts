@@ -18,11 +18,11 @@ import { createRandom } from '#src/host/random.ts';
 import { createSessions } from '#src/host/sessions.ts';
 import { createDurableDirectory } from '#src/membership/durable-directory.ts';
 import { createLedgerStore } from '#src/membership/ledger-store.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
-import { FENCE_PROGRAM } from '#src/sim/power.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { deriveKeys } from '#src/wire/keys.ts';
 import { VERSION } from '#src/wire/version.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
+import { FENCE_PROGRAM } from '#test/simulator/power.ts';
 
 const GUEST_MIB = 4096;
 const GUESTS_PER_HOST = 21;

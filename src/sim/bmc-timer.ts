@@ -5,6 +5,9 @@ import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
 import type { SimWatchdog } from './watchdog.ts';
 
+/** Asks the BMC of a node for its watchdog timer; `answer` is called once, later. */
+export type ReadTimer = (node: number, answer: (timer: BmcTimer | undefined) => void) => void;
+
 export interface SimBmcTimer {
   /** The timer as the BMC shows it; undefined while none runs. */
   timer(): BmcTimer | undefined;

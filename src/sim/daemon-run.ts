@@ -35,10 +35,13 @@ import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { createDurableDirectory } from '#src/membership/durable-directory.ts';
 import { nextIncarnation } from '#src/membership/incarnation.ts';
 import { toLedger } from '#src/membership/ledger.ts';
+import type { LedgerStore } from '#src/membership/ledger-store.ts';
 import { createLedgerStore, type DurableState } from '#src/membership/ledger-store.ts';
+import type { Incarnation } from '#src/membership/types.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { VERSION } from '#src/wire/version.ts';
+import type { ReadTimer } from './bmc-timer.ts';
 import type { Bridges } from './bridges.ts';
 import { createClock, type Timeline } from './clock.ts';
 import { createDatagrams, type Wires } from './datagrams.ts';
@@ -51,11 +54,9 @@ import { MOUNT_PROGRAM } from './lock-manager.ts';
 import type { MemoryWorld } from './memory.ts';
 import { type Network, PORT } from './network.ts';
 import { type InspectedHost, SimulatedNode } from './node.ts';
-import type { ReadTimer } from './power.ts';
 import { createCommands, type Follow, type Processes, type Program } from './processes.ts';
 import { createDice, type Dice } from './random.ts';
 import { simulatedRequirements } from './requirements.ts';
-import { withRecordCheck } from './rules/record-invariants.ts';
 import type { SharedSealers } from './sealers.ts';
 import { change, simAgent } from './services.ts';
 import { createSessions, type SessionWorld } from './sessions.ts';
@@ -97,8 +98,9 @@ export interface WorldParts {
   readonly isUnitMissing: (service: string) => boolean;
   readonly onEvent: (event: ClusterEvent, scope: EventScope) => void;
   /** Called with each version of cluster.xml that the daemon reads. */
-  readonly configured: (config: ClusterConfig) => void;
-  readonly wroteInvalid: (description: string) => void;
+  readonly configured?: (config: ClusterConfig) => void;
+  /** Wraps the store of each daemon, to inspect what it writes. */
+  readonly watchStore?: (store: LedgerStore, writer: Incarnation) => LedgerStore;
 }
 
 export interface DaemonParts extends WorldParts {
@@ -168,7 +170,7 @@ export async function runDaemon(
     keys: parts.keys,
     makeSealer: parts.sealers.make,
     readHeartbeat: parts.sealers.readHeartbeat,
-    store: withRecordCheck(store, incarnation, parts.wroteInvalid),
+    store: parts.watchStore?.(store, incarnation) ?? store,
     initial: state,
     agents: typeof agents === 'function' ? agents() : agents,
     catalog: createAgentCatalog({ commands, clock, log }),
@@ -260,7 +262,7 @@ async function openConfiguration(
   const given = made(config(), configText(config()));
   const parse = (text: string): ReadFile => {
     const read = parseText(text);
-    if (read.configuration !== undefined) configured(read.configuration.config);
+    if (read.configuration !== undefined) configured?.(read.configuration.config);
     return read;
   };
   const readFile = async (): Promise<ReadFile> => {

@@ -3,7 +3,7 @@ import { type Address, type Datagrams, HostError } from '#src/base/ports.ts';
 import type { Life } from './life.ts';
 import type { Network, Place } from './network.ts';
 
-/** A datagram in transit, which intruders can record and replay. */
+/** A datagram in transit, which a test can record and replay. */
 export interface Packet {
   readonly bytes: Uint8Array;
   readonly from: Address;
@@ -14,9 +14,9 @@ export interface Packet {
 export interface Wires {
   readonly network: Network;
   readonly sockets: Map<string, (packet: Uint8Array, from: Address) => void>;
-  /** See Contact.sent. */
-  readonly sent: (from: number, to: number, link: number) => () => void;
-  readonly record: (node: number, packet: Packet) => void;
+  /** Called for each datagram that is sent. The result is called when it arrives. */
+  readonly sent?: (from: number, to: number, link: number) => () => void;
+  readonly record?: (node: number, packet: Packet) => void;
   /** Whether the host's kernel is running and can report closed ports to senders. */
   readonly answers: (node: number) => boolean;
 }
@@ -72,13 +72,13 @@ export function createDatagrams(wires: Wires, node: number, life: Life): Datagra
             if (code !== undefined) return report(code, to);
           }
           if (!network.fits(place.link, packet.length)) return;
-          record(node, { bytes: packet, from: local, to, place: target.place });
+          record?.(node, { bytes: packet, from: local, to, place: target.place });
           const { node: there } = target.place;
-          const arrived = wires.sent(node, there, place.link);
+          const arrived = wires.sent?.(node, there, place.link);
           network.carry(node, there, place.link, () => {
             const take = sockets.get(target.key);
             if (take !== undefined) {
-              arrived();
+              arrived?.();
               take(packet, local);
             } else if (answers(there) && network.passes(there, node, place.link))
               life.enter(() => refused?.(to), 'input');

@@ -2,8 +2,9 @@
  * The disk of a simulated host. Writes take time. A power loss discards unsynced data, and a write in progress may or
  * may not complete. The disk can be slow, fill up, become read-only, fail, hang, tear writes and corrupt data.
  */
-import type { DiskMode } from './action.ts';
 import type { Dice } from './random.ts';
+
+export type DiskMode = 'ok' | 'slow' | 'fails' | 'hangs' | 'full' | 'read-only';
 
 export interface Disk {
   readonly files: Map<string, Content>;

@@ -17,8 +17,8 @@ import {
   syncTarget,
 } from './drbd-device.ts';
 import type { SimHost } from './host.ts';
+import type { ReportViolation } from './invariants.ts';
 import type { Dice } from './random.ts';
-import type { ReportViolation } from './rules/invariants.ts';
 
 export interface DrbdParts {
   readonly timeline: Timeline;
@@ -33,7 +33,7 @@ export interface DrbdParts {
   /** Whether a fence device has reported a false result, so that both sides may have continued. */
   readonly excused: () => boolean;
   /** Whether the ledger on the node's disk forbids the use of its copy. */
-  readonly isBarred: (node: number, resource: string) => boolean;
+  readonly isBarred?: ((node: number, resource: string) => boolean) | undefined;
   readonly report: ReportViolation;
 }
 
@@ -183,7 +183,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
   function verifyPeerOutdated(device: Device, node: number, peer: SimHost): true {
     const copy = side(device, peer.id);
     // A stalled disk cannot store the mark, so the peer's ledger must replace it.
-    copy.needsBar = copy.stalled && parts.isBarred(peer.id, device.name);
+    copy.needsBar = copy.stalled && parts.isBarred?.(peer.id, device.name) === true;
     const isUsable = copy.role === 'Primary' || (copy.disk === 'UpToDate' && !copy.missing && !copy.needsBar);
     return !isUsable || verifyPeerOff(device, node, peer);
   }
@@ -192,7 +192,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
   function verifyBar(device: Device, node: number): void {
     const copy = side(device, node);
     copy.needsBar &&= copy.disk === 'UpToDate' && !device.connected && !copy.chosen && !device.decided;
-    if (!copy.needsBar || parts.isBarred(node, device.name)) return;
+    if (!copy.needsBar || parts.isBarred?.(node, device.name)) return;
     copy.needsBar = false;
     parts.report('S6', `nothing prevents the use of the stale copy of ${device.name} on node ${node}`);
   }

@@ -4,11 +4,27 @@
  * after its source is lost. A complete copy remains, even if the source never gets the confirmation and resumes.
  */
 
-import type { Manner } from './action.ts';
 import type { Timeline } from './clock.ts';
+import type { Invariants } from './invariants.ts';
 import type { Run } from './processes.ts';
 import type { Dice } from './random.ts';
-import type { Invariants } from './rules/invariants.ts';
+
+/**
+ * The behavior of an operation. `post-copy`: the guest resumes on the target before all of its memory has arrived.
+ * `no-cancel`: as under Xen, the migration is slow and cannot be canceled, and neither host reports the guest's state.
+ * `torn`: the target receives the whole guest, but its reply is lost, so the source resumes.
+ * `withdrawn` (monitor only): the kernel has withdrawn the file system, and only a host reset recovers it.
+ */
+export type Manner =
+  | 'ok'
+  | 'fail'
+  | 'hang'
+  | 'slow'
+  | 'post-copy'
+  | 'no-cancel'
+  | 'torn'
+  | 'withdrawn'
+  | 'locked';
 
 /** A host as a migration sees it. */
 export interface GuestHost {
@@ -39,9 +55,9 @@ export interface GuestParts {
 
 export interface GuestWitness {
   /** The guest runs on the target from now on. */
-  switched(service: string, from: number, to: number): void;
+  switched?(service: string, from: number, to: number): void;
   /** The migration lost one of its hosts, or the network between them. */
-  torn(service: string): void;
+  torn?(service: string): void;
 }
 
 export interface Guests {
@@ -138,7 +154,7 @@ export function createGuests(parts: GuestParts): Guests {
   function runOn(guest: Guest, to: number): void {
     copies.delete(keyOf(guest.service, to));
     parts.runOn(guest, to);
-    witness.switched(guest.service, guest.node, to);
+    witness.switched?.(guest.service, guest.node, to);
   }
 
   /** The target can run the guest. A post-copy migration cannot wait there paused. */
@@ -237,7 +253,7 @@ export function createGuests(parts: GuestParts): Guests {
       timeline.after(STALL_POLL_MS, () => finish(job));
       return;
     }
-    if (!together) witness.torn(service);
+    if (!together) witness.torn?.(service);
     if (job.split) {
       endSplit(job, together);
       return;
@@ -324,7 +340,7 @@ export function createGuests(parts: GuestParts): Guests {
       for (const job of [...jobs.values()]) {
         const { service, node: from } = job.guest;
         if (from !== node && job.to !== node) continue;
-        witness.torn(service);
+        witness.torn?.(service);
         if (job.split) {
           lose(job);
           continue;

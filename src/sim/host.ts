@@ -3,19 +3,35 @@
  * simulated ports. Either the whole host or only its daemon can stall.
  */
 import { HostError, type Millis } from '#src/base/ports.ts';
+import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
-import type { KeyFile } from './action.ts';
 import { createSimBmcTimer, type SimBmcTimer } from './bmc-timer.ts';
 import { runDaemon, WATCHDOG_TEST, type WorldParts } from './daemon-run.ts';
 import { createDisk, type Disk } from './disk.ts';
 import { runKeeper } from './keeper.ts';
+import type { KeyFile } from './key-files.ts';
 import { createLife, type Life } from './life.ts';
 import type { WorldLog } from './log.ts';
 import type { SimulatedNode } from './node.ts';
-import type { Powered } from './power.ts';
 import { createProcesses, type Processes } from './processes.ts';
 import { createStallGate, type StallGate } from './stall-gate.ts';
 import { createSimWatchdog, passedDrill, type WorkingResets } from './watchdog.ts';
+
+/** A host as its power supply sees it. */
+export interface Powered {
+  readonly id: number;
+  readonly name: string;
+  readonly powered: boolean;
+  /** Whether the host has mains power, regardless of whether it is powered on. */
+  readonly mains: boolean;
+  /** Identifies the daemon that runs on the host. */
+  readonly daemon: object | undefined;
+  /** The watchdog timer of the host's BMC; undefined while none runs. */
+  bmcTimer(): BmcTimer | undefined;
+  /** `fence` means that the fence device powered the host off. Otherwise mains power is lost. */
+  powerOff(how?: 'mains' | 'fence'): void;
+  powerOn(): void;
+}
 
 export interface SimHost extends Powered {
   readonly disk: Disk;
@@ -79,19 +95,19 @@ export interface HostDeps extends WorldParts {
   /** The boot duration. Random by default. */
   readonly bootTime?: ((node: number) => Millis) | undefined;
   /** Records a ground-truth event in the scenario's log. */
-  readonly fact: (text: string) => void;
-  readonly began: () => void;
+  readonly fact?: (text: string) => void;
+  readonly began?: () => void;
   /** Called with each new daemon before it starts. */
-  readonly made: (daemon: SimulatedNode) => void;
+  readonly made?: (daemon: SimulatedNode) => void;
   /** A watchdog that once passed its drill has expired, but nothing resets the host. A fence by timeout is then a false proof. */
-  readonly resetMissed: () => void;
+  readonly resetMissed?: () => void;
   /** The watchdog resets the host now. */
-  readonly bitten: () => void;
+  readonly bitten?: () => void;
   /** Called when a power loss terminates everything on the host. */
   readonly powerLost: () => void;
-  readonly rebooting: () => void;
+  readonly rebooting?: () => void;
   /** Called when a power loss leaves a partially written file. */
-  readonly torn: (path: string) => void;
+  readonly torn?: (path: string) => void;
   /** Called when the daemon fails with an unexpected error. */
   readonly failed: (error: unknown) => void;
 }
@@ -121,13 +137,13 @@ export function createHost(deps: HostDeps): SimHost {
     (by) => {
       note(by === 'hardware' ? `the watchdog resets ${self.name}` : `${self.name} resets itself in software`);
       hasPassedDrill ||= isInDrill && by === 'hardware';
-      deps.bitten();
+      deps.bitten?.();
       host.powerOff('fence');
       host.powerOn();
     },
     () => hostGate.still,
     () => {
-      if (hasPassedDrill) deps.resetMissed();
+      if (hasPassedDrill) deps.resetMissed?.();
     },
     (lease) => {
       keeperLife = createLife([hostGate]);
@@ -153,7 +169,7 @@ export function createHost(deps: HostDeps): SimHost {
 
   function note(text: string): void {
     log.note('world', text);
-    deps.fact(text);
+    deps.fact?.(text);
   }
 
   function end(how: 'killed' | 'power-lost'): void {
@@ -170,7 +186,7 @@ export function createHost(deps: HostDeps): SimHost {
     const gate = createStallGate(timeline);
     const mine = createLife([hostGate, gate]);
     life = mine;
-    deps.began();
+    deps.began?.();
     daemonGate = gate;
     keyRead = host.keyFile;
     const parts = {
@@ -192,7 +208,7 @@ export function createHost(deps: HostDeps): SimHost {
     };
     const made = (node: SimulatedNode): void => {
       daemon = node;
-      deps.made(node);
+      deps.made?.(node);
     };
     runDaemon(parts, mine, made).catch((error: unknown) => {
       if (!(error instanceof HostError) || isOneLinkFine(error)) return deps.failed(error);
@@ -292,7 +308,7 @@ export function createHost(deps: HostDeps): SimHost {
       watchdog.powerLost();
       bmc.powerLost();
       processes.powerLost();
-      disk.powerLost(dice, deps.torn);
+      disk.powerLost(dice, (path) => deps.torn?.(path));
       deps.powerLost();
     },
     keepOffUntil(isDue) {
@@ -378,7 +394,7 @@ export function createHost(deps: HostDeps): SimHost {
         return;
       }
       note(`${self.name} reboots`);
-      deps.rebooting();
+      deps.rebooting?.();
       host.powerOff();
       host.powerOn();
     },

@@ -11,10 +11,10 @@ import {
   type Millis,
 } from '#src/base/ports.ts';
 import type { Timeline } from './clock.ts';
+import type { ReportViolation } from './invariants.ts';
 import type { Life } from './life.ts';
 import type { Program, Run } from './processes.ts';
 import type { Dice } from './random.ts';
-import type { ReportViolation } from './rules/invariants.ts';
 
 export const MOUNT_PROGRAM = 'sim_mount';
 
@@ -54,7 +54,7 @@ export interface LockParts {
   /** Whether a fence device has reported a false result, which excuses violations. */
   readonly excused: () => boolean;
   /** Called when a mount begins for that service. */
-  readonly begins: (service: string, node: number) => void;
+  readonly begins?: ((service: string, node: number) => void) | undefined;
 }
 
 interface Lockspace {
@@ -284,7 +284,7 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
       const [op = '', id = '', name = ''] = run.command.args;
       if (op === 'start') {
         fileSystems.set(id, name);
-        begins(id, node);
+        begins?.(id, node);
         mountFirst(node, name, run, service);
       } else if (op !== 'stop') service(run);
       else

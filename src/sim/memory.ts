@@ -5,7 +5,7 @@
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
-import type { Invariants } from './rules/invariants.ts';
+import type { Invariants } from './invariants.ts';
 
 export interface MemoryWorld {
   /** Sets a host's figures. Its daemon reads them within 20 s. Any `needs` replace those from cluster.xml. */

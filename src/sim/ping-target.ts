@@ -2,6 +2,8 @@
  * Simulates ping. All ping targets in cluster.xml behave as a single router. Nodes respond to ping over the cluster's
  * links.
  */
+import type { SimHost } from './host.ts';
+import type { Network } from './network.ts';
 import type { Program } from './processes.ts';
 import type { Dice } from './random.ts';
 import { createReach, type Reach } from './reach.ts';
@@ -21,6 +23,11 @@ const SLOWEST_MS = 10;
 const TIMEOUT_MS = 1_000;
 /** Time between two requests of `ping -i 0.2`. */
 const INTERVAL_MS = 200;
+
+/** Whether a ping from `by` to the target's address on that link is answered. */
+export function answersPing(network: Network, by: number, target: SimHost, link: number): boolean {
+  return target.answers && network.passes(by, target.id, link) && network.passes(target.id, by, link);
+}
 
 /** `answers` returns whether the node at that address replies to `by`, or undefined if it is not a node. */
 export function createPingTarget(

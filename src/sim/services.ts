@@ -4,13 +4,11 @@
  */
 import type { CommandOutcome } from '#src/base/ports.ts';
 import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
-import type { Manner } from './action.ts';
-import type { Guest, GuestParts, Guests } from './guests.ts';
+import type { Guest, GuestParts, Guests, Manner } from './guests.ts';
+import type { Invariants } from './invariants.ts';
 import type { Program, Run } from './processes.ts';
 import type { Dice } from './random.ts';
 import { unitOf } from './requirements.ts';
-import { createDiskInvariants } from './rules/disk-invariants.ts';
-import type { Invariants } from './rules/invariants.ts';
 
 export interface Manners {
   readonly start?: Manner;
@@ -54,26 +52,28 @@ export interface ServiceWorld {
 
 /** Observes the real state changes of services. */
 export interface ServiceWitness {
-  startBegins(service: string, node: number): void;
+  startBegins?(service: string, node: number): void;
   /** An agent is called to stop a service that is migrating, and must wait for the migration. */
-  stopWaits(service: string, node: number): void;
+  stopWaits?(service: string, node: number): void;
   /** An agent begins to stop a service whose resources are all active. */
-  stopBegins(service: string, node: number): void;
+  stopBegins?(service: string, node: number): void;
   /** An operation has failed, or the service was started or moved without Picket. */
-  failed(service: string, node: number): void;
+  failed?(service: string, node: number): void;
   /** A monitor has found a resource running. */
-  seenRunning(service: string, node: number): void;
+  seenRunning?(service: string, node: number): void;
   /** A monitor hangs until its caller gives up. */
-  monitorHangs(service: string, node: number): void;
+  monitorHangs?(service: string, node: number): void;
   /** A stop has ended the service's last resource on that node. */
-  stoppedThere(service: string, node: number): void;
+  stoppedThere?(service: string, node: number): void;
+  /** `attributes` are those that the resource was started with, as JSON, or undefined if it has become inactive. */
+  resourceChanged?(resource: string, node: number, attributes: string | undefined): void;
   /** The service's first resource on the node has started, or its last one has stopped. */
   activeChanged(service: string, node: number, is: boolean): void;
-  paused(service: string, node: number): void;
+  paused?(service: string, node: number): void;
   /** A stop failed, and the service may still run. */
-  stopFailed(service: string, node: number): void;
+  stopFailed?(service: string, node: number): void;
   /** The guest has moved to that node without Picket's involvement. */
-  migratedManually(service: string, node: number): void;
+  migratedManually?(service: string, node: number): void;
   /** An operator has manually stopped all remaining resources of the service on that node. */
   cleanedUp(service: string, node: number): void;
   /** Whether the disks of a guest can be written on that node. */
@@ -136,7 +136,6 @@ export function createServiceWorld(
   /** Resources of each service, including those of later configurations. */
   const known = new Map([...ids].map(([service, names]) => [service, new Set(names)]));
   const attributes = new Map<string, string>();
-  const disks = createDiskInvariants(invariants.report);
   const of = (service: string, node: number, resource = ''): Manners =>
     manners.get(`${service}@${node}/${resource}`) ?? manners.get(`${service}@${node}`) ?? {};
 
@@ -155,7 +154,7 @@ export function createServiceWorld(
   function setActive(service: string, node: number, is: boolean, resource: string): void {
     const before = invariants.where(service).includes(node);
     invariants.active(service, node, is, resource);
-    disks.changed(
+    witness.resourceChanged?.(
       `${service}/${resource}`,
       node,
       is ? attributes.get(`${service}@${node}/${resource}`) : undefined,
@@ -193,11 +192,11 @@ export function createServiceWorld(
     const key = `${service}@${node}/${resource}`;
     starts.push(`${service}@${node}`);
     invariants.startBegan(service, node, resource);
-    witness.startBegins(service, node);
+    witness.startBegins?.(service, node);
     starting.set(key, (starting.get(key) ?? 0) + 1);
     const over = (): void => void starting.set(key, (starting.get(key) ?? 1) - 1);
     run.onKill(over);
-    run.onKill(() => witness.failed(service, node));
+    run.onKill(() => witness.failed?.(service, node));
     if (manner === 'hang') return;
     run.after(dice.between(20, 300) + (manner === 'slow' ? SLOW_MS : 0), () => {
       const error = guests.hasCopy(service, node)
@@ -207,7 +206,7 @@ export function createServiceWorld(
           : READ_ONLY;
       if (error !== undefined || manner === 'locked') {
         over();
-        witness.failed(service, node);
+        witness.failed?.(service, node);
         run.exit(
           error === undefined ? LOCKED : 1,
           '',
@@ -219,7 +218,7 @@ export function createServiceWorld(
       if (manner !== 'fail' || dice.chance(0.5)) setActive(service, node, true, resource);
       run.after(dice.between(0, 50), () => {
         over();
-        if (manner === 'fail') witness.failed(service, node);
+        if (manner === 'fail') witness.failed?.(service, node);
         run.exit(manner === 'fail' ? 1 : 0, '', manner === 'fail' ? 'simulated start failure' : '');
       });
     });
@@ -230,11 +229,11 @@ export function createServiceWorld(
     stops.push(`${service}@${node}`);
     const resources = [resource, ...(ids.get(service) ?? [])];
     if (resources.every((name) => invariants.isActive(service, node, name)))
-      witness.stopBegins(service, node);
+      witness.stopBegins?.(service, node);
     const failed = (): void => {
-      witness.failed(service, node);
+      witness.failed?.(service, node);
       invariants.stopFailed(service, node);
-      witness.stopFailed(service, node);
+      witness.stopFailed?.(service, node);
     };
     if (
       manner === 'hang' ||
@@ -263,7 +262,7 @@ export function createServiceWorld(
       const ran = invariants.where(service).includes(node);
       guests.ended(service, node);
       setActive(service, node, false, resource);
-      if (ran && !invariants.where(service).includes(node)) witness.stoppedThere(service, node);
+      if (ran && !invariants.where(service).includes(node)) witness.stoppedThere?.(service, node);
       invariants.proven(service, node, resource);
       run.exit(0);
     });
@@ -271,7 +270,7 @@ export function createServiceWorld(
 
   function pause(run: Run, service: string, node: number, resource: string): void {
     guests.setGuard(service, node, false);
-    if (invariants.setPaused(service, node, true, resource)) witness.paused(service, node);
+    if (invariants.setPaused(service, node, true, resource)) witness.paused?.(service, node);
     run.exit(0);
   }
 
@@ -306,11 +305,11 @@ export function createServiceWorld(
   function monitor(run: Run, service: string, node: number, resource: string): void {
     const manner = of(service, node, resource).monitor ?? 'ok';
     if (manner === 'hang') {
-      witness.monitorHangs(service, node);
+      witness.monitorHangs?.(service, node);
       return;
     }
     if (manner === 'fail') {
-      witness.failed(service, node);
+      witness.failed?.(service, node);
       run.exit(FAILED, '', 'simulated monitor failure');
       return;
     }
@@ -330,15 +329,15 @@ export function createServiceWorld(
         return;
       }
       if (isWithdrawn(service, node, resource)) {
-        witness.failed(service, node);
+        witness.failed?.(service, node);
         withdrawn.add(node);
         run.exit(WITHDRAWN, '', WITHDRAWN_MESSAGE);
         return;
       }
       const here = invariants.isActive(service, node, resource);
       if (here || run.command.env['MIGRATION'] === 'ended') guests.setGuard(service, node, false);
-      if (here) witness.seenRunning(service, node);
-      else witness.failed(service, node);
+      if (here) witness.seenRunning?.(service, node);
+      else witness.failed?.(service, node);
       if (!here && !starting.get(`${service}@${node}/${resource}`))
         invariants.proven(service, node, resource);
       run.exit(here ? 0 : NOT_RUNNING, !here && guests.hasLeft(service, node) ? HAS_LEFT : '');
@@ -370,8 +369,8 @@ export function createServiceWorld(
         runOn({ service, resource, node }, to);
         invariants.proven(service, node, resource);
       }
-      witness.migratedManually(service, to);
-      witness.failed(service, to);
+      witness.migratedManually?.(service, to);
+      witness.failed?.(service, to);
       return true;
     },
     startManually(service, node, only) {
@@ -379,7 +378,7 @@ export function createServiceWorld(
       for (const resource of only === undefined ? (known.get(service) ?? []) : [only])
         invariants.startedManually(service, node, resource);
       witness.activeChanged(service, node, true);
-      witness.failed(service, node);
+      witness.failed?.(service, node);
       return true;
     },
     cleanUp(service, node) {
@@ -418,7 +417,7 @@ export function createServiceWorld(
       else if (op === 'check-discard') run.exit(invariants.isActive(service, node, resource) ? 1 : 0);
       else if (op === 'abort') guests.abort(run, guest);
       else {
-        if (guests.isBusy(service, node)) witness.stopWaits(service, node);
+        if (guests.isBusy(service, node)) witness.stopWaits?.(service, node);
         settled(run, service, node, () => stop(run, service, node, resource));
       }
     },

@@ -30,7 +30,7 @@ export interface SessionWorld {
   /** Whether the host's kernel responds, which requires that it has power and is not stalled. */
   readonly answers: (node: number) => boolean;
   /** A daemon hands a frame to its kernel. */
-  readonly sent: (node: number, frame: Uint8Array) => void;
+  readonly sent?: (node: number, frame: Uint8Array) => void;
   /** The open connections. */
   readonly connections: Set<OpenConnection>;
 }
@@ -109,8 +109,8 @@ interface End {
 
 function connect(world: SessionWorld, link: number, a: End, b: End): readonly [Connection, Connection] {
   const { network, timeline } = world;
-  const near = createEnd(a, (frame) => world.sent(a.node, frame));
-  const far = createEnd(b, (frame) => world.sent(b.node, frame));
+  const near = createEnd(a, (frame) => world.sent?.(a.node, frame));
+  const far = createEnd(b, (frame) => world.sent?.(b.node, frame));
   let broken: (() => void) | undefined;
   let dead = false;
 

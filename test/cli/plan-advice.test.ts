@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { previewLines } from '#src/apps/cli/rolling/preview-text.ts';
 import { nextSteps } from '#src/apps/cli/setup/init-command.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 test('a finding that does not stop the change is a warning', () => {
   const problem = { file: 'cluster.xml', line: 1, column: 2, severity: 'error', message: 'no copy' } as const;

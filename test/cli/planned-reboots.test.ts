@@ -3,12 +3,12 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { lastReboot } from '#src/cluster/ledger/reboot-records.ts';
 import { toLedger } from '#src/membership/ledger.ts';
-import { readLedger } from '#src/sim/ledger-file.ts';
-import type { World } from '#src/sim/world-type.ts';
 import type { MemoryCluster } from '#test/api/memory-cluster.ts';
 import { serve } from '#test/api/serve.ts';
 import { asked, serviceOn } from '#test/cluster/support/cluster.ts';
 import { guestOnEachNode, places, powerLosses } from '#test/cluster/support/guests.ts';
+import { readLedger } from '#test/simulator/rules/ledger-file.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { runCli } from './run-cli.ts';
 
 /** The world runs until the command exits. */

@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 import type { Condition } from '#src/conditions/types.ts';
 import { INJECTED } from '#src/sim/node.ts';
-import { createWorld } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, prefers, runningCluster } from '#test/cluster/support/cluster.ts';
+import { createWorld } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const PLAN = { nodes: 2, services: [{ name: 'web', domain: 'second' }], domains: [prefers('second', 2, 1)] };
 

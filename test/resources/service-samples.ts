@@ -5,7 +5,7 @@ import type { ServiceEvent, StepResult } from '#src/resources/rules/service-even
 import { step } from '#src/resources/rules/service-machine.ts';
 import { UNTOUCHED } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { serviceConfig } from '#src/sim/cluster-config.ts';
+import { serviceConfig } from '#test/simulator/cluster-config.ts';
 
 export const NOW = 1_800_000_000_000;
 

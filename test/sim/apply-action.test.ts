@@ -1,10 +1,10 @@
 /** Every action changes the simulated cluster, and is counted only if it changed something. */
 import { describe, expect, test } from 'vitest';
 import { decode } from '#src/membership/ledger-store.ts';
-import type { Action } from '#src/sim/action.ts';
 import { LEDGER } from '#src/sim/daemon-run.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, eventsOf, isWhole, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import type { Action } from '#test/simulator/actions/action.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const THREE = { nodes: 3, services: [{ name: 'a' }] };
 const A = 'service:a';

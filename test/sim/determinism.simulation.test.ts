@@ -8,7 +8,7 @@ const PROGRAM = `
   import { createHash } from 'node:crypto';
   const { randomSimulation } = await import('#test/simulator/scenario/random.ts');
   const { readScenarioConfig } = await import('#test/simulator/scenario/config.ts');
-  const { createWorldFrom } = await import('#src/sim/world.ts');
+  const { createWorldFrom } = await import('#test/simulator/world.ts');
   const digests = [];
   for (const seed of process.argv.slice(1).map(Number)) {
     const simulation = randomSimulation(seed);

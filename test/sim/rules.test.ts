@@ -1,19 +1,19 @@
 /** The simulator detects a violation of each rule when the world or the disk of a daemon is tampered with. */
 import { describe, expect, test } from 'vitest';
 import type { View } from '#src/membership/types.ts';
-import type { Action } from '#src/sim/action.ts';
-import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import type { SimHost } from '#src/sim/host.ts';
-import { hasNoEligibleNode } from '#src/sim/obstacles.ts';
-import { createFencingInvariants } from '#src/sim/rules/fencing-invariants.ts';
-import { createInvariants, Violation } from '#src/sim/rules/invariants.ts';
-import { createPeerInvariants } from '#src/sim/rules/peer-invariants.ts';
-import { createViewInvariants } from '#src/sim/rules/view-invariants.ts';
-import { createWorld } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
+import { createInvariants, Violation } from '#src/sim/invariants.ts';
 import { asked, isWhole, runningCluster } from '#test/cluster/support/cluster.ts';
+import type { Action } from '#test/simulator/actions/action.ts';
+import { type ClusterPlan, clusterConfig } from '#test/simulator/cluster-config.ts';
 import { AS_IN_THE_GUIDE } from '#test/simulator/pair/config.ts';
 import { createPair } from '#test/simulator/pair/pair.ts';
+import { createFencingInvariants } from '#test/simulator/rules/fencing-invariants.ts';
+import { hasNoEligibleNode } from '#test/simulator/rules/obstacles.ts';
+import { createPeerInvariants } from '#test/simulator/rules/peer-invariants.ts';
+import { createViewInvariants } from '#test/simulator/rules/view-invariants.ts';
+import { createWorld } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { entryOn, stepUntil, tamper } from './support.ts';
 
 const TWO = { nodes: 2, services: [{ name: 'a' }] };

@@ -1,6 +1,6 @@
 /** Random scenarios are reproducible, cover all cluster sizes and faults, and can be shrunk when they fail. */
 import { describe, expect, test } from 'vitest';
-import type { Action, Simulation } from '#src/sim/action.ts';
+import type { Action, Simulation } from '#test/simulator/actions/action.ts';
 import { readScenarioConfig, readSimulationConfig } from '#test/simulator/scenario/config.ts';
 import { randomSimulation } from '#test/simulator/scenario/random.ts';
 import { shrink } from '#test/simulator/scenario/shrink.ts';

@@ -1,8 +1,8 @@
 /** Scenario files survive printing and parsing, and mistakes in them are reported clearly. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Action, Simulation } from '#src/sim/action.ts';
 import { createDice } from '#src/sim/random.ts';
+import type { Action, Simulation } from '#test/simulator/actions/action.ts';
 import { randomCluster } from '#test/simulator/scenario/cluster.ts';
 import { namesOf } from '#test/simulator/scenario/forms.ts';
 import { randomSimulation } from '#test/simulator/scenario/random.ts';

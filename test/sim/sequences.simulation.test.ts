@@ -1,10 +1,10 @@
 /** Sequences on the reference pair: their text, and the exemptions that known situations need. */
 import { describe, expect, test } from 'vitest';
-import { EXEMPTIONS } from '#src/sim/counts.ts';
 import { randomSequence } from '#test/simulator/pair/sequences/random.ts';
 import { runSequence } from '#test/simulator/pair/sequences/run.ts';
 import { parseSequence, printSequence } from '#test/simulator/pair/sequences/sequence.ts';
 import { shrinkSequence } from '#test/simulator/pair/sequences/shrink.ts';
+import { EXEMPTIONS } from '#test/simulator/rules/counts.ts';
 import { initXml } from '../../tools/sim/init-config.ts';
 
 const SAMPLE = Array.from({ length: 300 }, (_, seed) => randomSequence(seed));

@@ -2,7 +2,7 @@
 import { decode, encode } from '#src/membership/ledger-store.ts';
 import { LEDGER } from '#src/sim/daemon-run.ts';
 import type { SimHost } from '#src/sim/host.ts';
-import type { World } from '#src/sim/world-type.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 /** Advances time in small steps, because the condition may hold for only a millisecond. Throws on timeout. */
 export async function stepUntil(world: World, holds: () => boolean): Promise<void> {

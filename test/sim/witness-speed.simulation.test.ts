@@ -1,7 +1,7 @@
 /** On the reference pair, a witness removes the fence delay and adds no wait, whichever host fails. */
 import { describe, expect, test } from 'vitest';
 import type { Millis } from '#src/base/ports.ts';
-import type { Action } from '#src/sim/action.ts';
+import type { Action } from '#test/simulator/actions/action.ts';
 import { AS_IN_THE_GUIDE, NODES, type Wiring } from '#test/simulator/pair/config.ts';
 import { createPair } from '#test/simulator/pair/pair.ts';
 

@@ -6,13 +6,13 @@ import type { ClusterConfig } from '#src/config/model.ts';
 import { toLedger } from '#src/membership/ledger.ts';
 import { expectedFailovers } from '#src/reporting/status/failover-times.ts';
 import { speedups } from '#src/reporting/status/speedups.ts';
-import { readLedger } from '#src/sim/ledger-file.ts';
 import { createSimulatedCluster } from '#src/sim/whatif/cluster.ts';
 import type { Happening } from '#src/sim/whatif/event.ts';
 import { happen } from '#src/sim/whatif/happen.ts';
 import { bringUp } from '#src/sim/whatif/today.ts';
 import { usualTimes } from '#src/sim/whatif/usual-times.ts';
 import { failoverTimeNotes } from '#src/views/doctor/failover-time.ts';
+import { readLedger } from '#test/simulator/rules/ledger-file.ts';
 import { clusterXml, read, type Written } from './support.ts';
 
 const FAST = '';

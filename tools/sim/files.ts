@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { logLine, runScenario, type ScenarioOutcome } from '#test/simulator/scenario/run.ts';
 import { parseScenario, ScenarioError, withExpected } from '#test/simulator/scenario/text.ts';
-import type { WorldOptions } from '#src/sim/world.ts';
+import type { WorldOptions } from '#test/simulator/world.ts';
 import { eventText } from './event-text.ts';
 
 const DIRECTORY = 'test/scenarios';

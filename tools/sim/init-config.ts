@@ -2,7 +2,7 @@
 import { clusterText } from '#src/admin/setup/cluster-text.ts';
 import type { PduAnswers } from '#src/admin/setup/node-fencing.ts';
 import { guestsXml, NODES, type Wiring } from '#test/simulator/pair/config.ts';
-import { FENCE_PROGRAM } from '#src/sim/power.ts';
+import { FENCE_PROGRAM } from '#test/simulator/power.ts';
 
 const PDU: PduAnswers = {
   name: 'pdu',

@@ -1,7 +1,7 @@
 /** Runs random scenarios in worker processes, collects statistics, and reports each scenario that violates a rule. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { EXEMPTIONS, type Exemption } from '#src/sim/counts.ts';
+import { EXEMPTIONS, type Exemption } from '#test/simulator/rules/counts.ts';
 import { calmScenario } from '#test/simulator/pair/calm.ts';
 import { randomSequence } from '#test/simulator/pair/sequences/random.ts';
 import { randomSimulation, type SeedKind } from '#test/simulator/scenario/random.ts';

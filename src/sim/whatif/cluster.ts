@@ -10,8 +10,8 @@ import { startOrder } from '#src/config/resources/order.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
 import type { Program, Run } from '#src/sim/processes.ts';
 import { type Change, SERVICE_PROGRAM } from '#src/sim/services.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
+import type { World } from '#src/sim/world.ts';
+import { createWorld } from '#src/sim/world.ts';
 import { hasResource, type LinkRoles, linkRoles } from './link-roles.ts';
 import { createPower, fenceAgents, type Power, simulatedMethods } from './power.ts';
 import { createStubAgents, type StubAgents } from './stub-agents.ts';
@@ -136,7 +136,8 @@ export function createSimulatedCluster(
     };
   }
 
-  const world = createWorldFrom(config, SEED, programs, {
+  const world = createWorld(config, SEED, {
+    programs,
     agents: stubAgents.registry,
     simulatesDrbd,
     replicationLink: roles.replication ?? 0,
@@ -145,7 +146,6 @@ export function createSimulatedCluster(
     bootTime: () => (begun ? (times.boot ?? USUAL_BOOT) : QUICK_BOOT),
     activeChanged: (service) => uptime.observe(service),
     heard: (node, event) => void heard.push({ at: world.now, by: world.host(node).name, event }),
-    judged: false,
   });
   for (const { name } of config.health) surroundings.setCheck(name, undefined, true);
   world.drbd.setLossTime(DRBD_LOSS);

@@ -10,8 +10,8 @@ import type { ClusterConfig, FenceDevice, FenceMethod, NodeConfig } from '#src/c
 import { canReadTimer } from '#src/fencing/agents/device-list.ts';
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import { isBuiltIn } from '#src/fencing/drivers/select.ts';
+import type { ReadTimer } from '#src/sim/bmc-timer.ts';
 import type { SimHost } from '#src/sim/host.ts';
-import type { ReadTimer } from '#src/sim/power.ts';
 import type { Program, Run } from '#src/sim/processes.ts';
 
 /**

@@ -3,7 +3,7 @@ import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { SimHost } from '#src/sim/host.ts';
 import type { Program } from '#src/sim/processes.ts';
-import type { World } from '#src/sim/world-type.ts';
+import type { World } from '#src/sim/world.ts';
 
 export interface Surroundings {
   /** Whether the cables and switches between a host and an external address are working. */

@@ -6,7 +6,7 @@ import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
-import type { World } from '#src/sim/world-type.ts';
+import type { World } from '#src/sim/world.ts';
 
 export interface Uptime {
   /** Rechecks a service after one of its resources has started, stopped or failed. */

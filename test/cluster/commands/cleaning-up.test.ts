@@ -2,7 +2,6 @@
 import { describe, expect, test } from 'vitest';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import { type CopiesDeps, findCopies } from '#src/cluster/services/copies.ts';
-import type { World } from '#src/sim/world-type.ts';
 import {
   asked,
   isWhole,
@@ -11,6 +10,7 @@ import {
   serviceOn,
   statusOf,
 } from '#test/cluster/support/cluster.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const WEB = 'service:web';
 const PLAN = { nodes: 2, services: [{ name: 'web', domain: 'first' }], domains: [prefers('first', 1, 2)] };

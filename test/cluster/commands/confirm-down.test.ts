@@ -1,8 +1,6 @@
 /** `picket confirm-down` is refused if the node has evidence against it: any datagram, or the power state. */
 import { describe, expect, test } from 'vitest';
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
-import { createWorld } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import {
   asked,
   confirmDown,
@@ -11,6 +9,8 @@ import {
   runningCluster,
   statusOf,
 } from '#test/cluster/support/cluster.ts';
+import { createWorld } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const PLAN = { nodes: 2, services: [{ name: 'web', domain: 'first' }], domains: [prefers('first', 1, 2)] };
 

@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { MovePlan } from '#src/api/types/move-plans.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { movePlanText } from '#src/views/plans.ts';
 import { asked, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { guest, guestOnDrbd } from '#test/cluster/support/guests.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 function mixedCluster(): Promise<World> {
   const services = [

@@ -1,8 +1,8 @@
 /** A host whose kernel has withdrawn a file system needs a reset: it is drained, and another node fences it. */
 import { describe, expect, test } from 'vitest';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 /** `images` is the file system, in a service of its own; `a` may run anywhere. */
 const PLAN = {

@@ -2,8 +2,6 @@
 import { describe, expect, test } from 'vitest';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
-import type { World } from '#src/sim/world-type.ts';
 import {
   asked,
   isWhole,
@@ -12,6 +10,8 @@ import {
   serviceOn,
   statusOf,
 } from '#test/cluster/support/cluster.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 type Named = Partial<ServiceConfig> & { readonly name: string };
 

@@ -6,7 +6,6 @@ import type { CommandResult, RestrictVerb, ServiceVerb } from '#src/api/types/co
 import { mergeView } from '#src/cluster/ledger/merge-view.ts';
 import type { Acceptance } from '#src/membership/agreement.ts';
 import type { LocalState } from '#src/resources/service-entry.ts';
-import type { World } from '#src/sim/world-type.ts';
 import {
   asked,
   isWhole,
@@ -19,6 +18,7 @@ import { coordinatorOn } from '#test/cluster/support/coordinator.ts';
 import { mergeContext } from '#test/cluster/support/merge.ts';
 import { epoch, incarnation, ledgerOf, member, nodeEntry, record } from '#test/membership/support/samples.ts';
 import { entry } from '#test/resources/service-samples.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const PLAN = {
   nodes: 2,

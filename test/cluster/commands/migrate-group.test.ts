@@ -1,10 +1,10 @@
 /** `migrate` chooses a target if none is given, and takes the keep_together group along without stopping any of it. */
 import { expect, test } from 'vitest';
 import type { CommandResult, ServiceVerb } from '#src/api/types/commands.ts';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, prefers, runningCluster } from '#test/cluster/support/cluster.ts';
 import { expectNoRestart, guest, places } from '#test/cluster/support/guests.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const GUESTS = ['a', 'b', 'c'].map((name) => guest(name, { memory: '1024' }));
 

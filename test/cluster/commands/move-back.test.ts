@@ -1,9 +1,9 @@
 /** A service that a standby or a reboot has stopped, and that cannot start elsewhere, returns to its node. */
 import { describe, expect, test } from 'vitest';
 import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, prefers, runningCluster, serviceOn, statusOf } from '#test/cluster/support/cluster.ts';
 import { res } from '#test/cluster/support/configs.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const DB = 'service:db';
 const WEB = 'service:web';

@@ -1,9 +1,9 @@
 /** Results, refusals and advice name the other services that a move restarts. */
 import { expect, test } from 'vitest';
 import type { ServiceVerb } from '#src/api/types/commands.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { guest, places } from '#test/cluster/support/guests.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 function group(): Promise<World> {
   const member = { keepTogether: 'infra', depend: ['service:store'] };

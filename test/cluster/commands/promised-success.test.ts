@@ -2,10 +2,10 @@
 import { describe, expect, test } from 'vitest';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
-import { createWorld } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, prefers, runningCluster, serviceOn, statusOf } from '#test/cluster/support/cluster.ts';
 import { storedOn } from '#test/cluster/support/stored.ts';
+import { createWorld } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const PLAN = {
   nodes: 2,

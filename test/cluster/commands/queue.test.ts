@@ -1,8 +1,8 @@
 /** Commands on one service are serialized: how they are queued, merged, interrupted and shown in the status. */
 import { describe, expect, test } from 'vitest';
 import type { CommandResult, ServiceVerb } from '#src/api/types/commands.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, prefers, runningCluster, serviceOn, statusOf } from '#test/cluster/support/cluster.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const PLAN = {
   nodes: 2,

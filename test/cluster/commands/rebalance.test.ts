@@ -2,11 +2,11 @@
 import { expect, test } from 'vitest';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import { confirmedMoves, type MovePlan } from '#src/api/types/move-plans.ts';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { movePlanText } from '#src/views/plans.ts';
 import { asked, prefers, runningCluster, serviceOn, statusOf } from '#test/cluster/support/cluster.ts';
 import { guest, guestOnDrbd, places, waitsOn } from '#test/cluster/support/guests.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const domains = [prefers('first', 1, 2), prefers('second', 2, 1)];
 const second = (name: string, attributes = {}) => ({ ...guest(name, attributes), domain: 'second' });

@@ -3,8 +3,8 @@
 import { describe, expect, test } from 'vitest';
 import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
 import { STABLE_FOR } from '#src/fencing/agents/outages.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const NAMES = ['a', 'b', 'c'] as const;
 /** Node 1 is the coordinator, and all services run on node 2. */

@@ -1,7 +1,6 @@
 /** `picket reboot` drains a node, reboots it and puts it back in service, or aborts if that is unsafe. */
 import { describe, expect, test } from 'vitest';
 import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
-import type { World } from '#src/sim/world-type.ts';
 import {
   asked,
   eventsOf,
@@ -10,6 +9,7 @@ import {
   runningCluster,
   statusOf,
 } from '#test/cluster/support/cluster.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const NAMES = ['a', 'b', 'c'] as const;
 const ALL_ON_ONE = {

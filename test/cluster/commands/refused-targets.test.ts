@@ -6,10 +6,10 @@ import { createCommandDispatcher } from '#src/cluster/commands/dispatcher.ts';
 import { stopRefusal } from '#src/cluster/commands/stop-check.ts';
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { createClock } from '#src/sim/clock.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { prefers } from '#test/cluster/support/cluster.ts';
 import { res } from '#test/cluster/support/configs.ts';
 import { bench, type ServicesPlan } from '#test/cluster/support/services.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const A = { name: 'a', domain: 'first', resources: [{ ...res('a'), type: 'vm' }] };
 const B = { name: 'b', domain: 'first' };

@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 import { result } from '#src/cluster/base/result.ts';
 import { createRebootCommands, type RebootCommandsDeps } from '#src/cluster/operations/reboot/commands.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { incarnation, ledgerOf, view } from '#test/membership/support/samples.ts';
 import { NOW } from '#test/resources/service-samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 test('a coordinator of an earlier version is not asked for a reboot instead', async () => {
   const asked: string[] = [];

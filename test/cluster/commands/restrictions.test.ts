@@ -5,7 +5,6 @@ import { describe, expect, test } from 'vitest';
 import type { ServiceCommand } from '#src/api/types/commands.ts';
 import { compareStamps } from '#src/membership/epoch.ts';
 import type { Stamp } from '#src/membership/types.ts';
-import type { World } from '#src/sim/world-type.ts';
 import {
   asked,
   isWhole,
@@ -15,6 +14,7 @@ import {
   statusOf,
 } from '#test/cluster/support/cluster.ts';
 import { storedOn } from '#test/cluster/support/stored.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const ON_ONE = { nodes: 2, services: [{ name: 'a', domain: 'first' }], domains: [prefers('first', 1, 2)] };
 

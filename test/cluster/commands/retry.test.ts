@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, prefers, runningCluster, serviceOn } from '#test/cluster/support/cluster.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const ID = 'service:db';
 const GUEST = { ...RESOURCE_DEFAULTS, type: 'simguest', name: 'db', id: 'simguest:db' };

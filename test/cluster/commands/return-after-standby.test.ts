@@ -1,8 +1,6 @@
 /** Guests migrate back when a standby or a reboot ends, and nothing is stopped for that. */
 import { expect, test } from 'vitest';
 import type { CommandResult, RestrictCommand, ServiceVerb } from '#src/api/types/commands.ts';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, prefers, runningCluster } from '#test/cluster/support/cluster.ts';
 import {
   expectNoRestart,
@@ -12,6 +10,8 @@ import {
   places,
   waitsOn,
 } from '#test/cluster/support/guests.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const A = 'service:a';
 

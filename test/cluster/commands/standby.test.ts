@@ -2,7 +2,6 @@
 import { describe, expect, test } from 'vitest';
 import type { RestrictCommand } from '#src/api/types/commands.ts';
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
-import type { World } from '#src/sim/world-type.ts';
 import {
   asked,
   eventsOf,
@@ -11,6 +10,7 @@ import {
   runningCluster,
   statusOf,
 } from '#test/cluster/support/cluster.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const NAMES = ['a', 'b', 'c', 'd'] as const;
 const ALL_ON_ONE = {

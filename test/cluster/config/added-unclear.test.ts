@@ -1,9 +1,9 @@
 /** A pushed service whose state no node can determine is resolved like any other, and the reason is reported. */
 import { describe, expect, test } from 'vitest';
 import { configText } from '#src/sim/daemon-run.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, runningCluster, serviceOn, statusOf } from '#test/cluster/support/cluster.ts';
 import { follows, nextVersion, push, res, svc } from '#test/cluster/support/configs.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const PLAN = { nodes: 3, services: [{ name: 'web', resources: [res('ip')] }] };
 

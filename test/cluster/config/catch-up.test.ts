@@ -3,8 +3,6 @@ import { describe, expect, test } from 'vitest';
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { configText } from '#src/sim/daemon-run.ts';
-import { createWorld } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import {
   asked,
   isWhole,
@@ -14,6 +12,8 @@ import {
   statusOf,
 } from '#test/cluster/support/cluster.ts';
 import { activeResources, follows, nextVersion, push, res, svc } from '#test/cluster/support/configs.ts';
+import { createWorld } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const FIRST = prefers('first', 1, 2, 3);
 const SECOND = prefers('second', 2, 1, 3);

@@ -1,9 +1,9 @@
 /** A new version of cluster.xml arrives while services are starting: no service takes a resource that another holds. */
 import { expect, test } from 'vitest';
 import { configText } from '#src/sim/daemon-run.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, prefers, runningCluster, serviceOn, statusOf } from '#test/cluster/support/cluster.ts';
 import { activeResources, follows, nextVersion, push, res, svc } from '#test/cluster/support/configs.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const IDS = ['a', 'b', 'c'].map((name) => `service:${name}`);
 const DOMAINS = [prefers('first', 1, 2), prefers('second', 2, 1)];

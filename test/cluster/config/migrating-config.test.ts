@@ -1,9 +1,9 @@
 /** A guest that is migrating keeps its old configuration, and a new cluster.xml version is applied to it afterward. */
 import { expect, test } from 'vitest';
 import type { ResourceConfig } from '#src/config/model.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, prefers, runningCluster, serviceOn, statusOf } from '#test/cluster/support/cluster.ts';
 import { activeResources, follows, nextVersion, push, res } from '#test/cluster/support/configs.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const ID = 'service:guest';
 const as = (value: string): ResourceConfig => ({

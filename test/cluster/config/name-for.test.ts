@@ -1,7 +1,7 @@
 /** The name of a version, which warnings request every few seconds while cluster.xml differs from it. */
 import { expect, test } from 'vitest';
 import { nameFor } from '#src/cluster/config/file.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 test('the digest of a configuration is computed only once', () => {
   let times = 0;

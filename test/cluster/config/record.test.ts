@@ -7,10 +7,10 @@ import { retiredServices, withRetired } from '#src/cluster/ledger/retired.ts';
 import type { Acceptance } from '#src/membership/agreement.ts';
 import { mergeLedgers } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { mergeContext } from '#test/cluster/support/merge.ts';
 import { epoch, incarnation, ledgerOf, member, nodeEntry, record } from '#test/membership/support/samples.ts';
 import { entry } from '#test/resources/service-samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const committed = (version: number, digest = `${version}`): ConfigRecord => {
   return { version, digest, at: 0, by: '', why: '', changing: [] };

@@ -1,9 +1,9 @@
 /** `picket reload` while a service is slow to update: an operator waits for the rollout, but systemd does not. */
 import { expect, test } from 'vitest';
 import { configText } from '#src/sim/daemon-run.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { nextVersion, res } from '#test/cluster/support/configs.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 /** Node 2 has a newer file, which removes a resource that is slow to stop. */
 async function slowToFollow(): Promise<World> {

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { atStart, restartObjections, withRunning } from '#src/cluster/config/restart-parts.ts';
 import type { ClusterConfig, FenceDevice } from '#src/config/model.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const OLD = clusterConfig({ nodes: 2, services: [{ name: 'web' }] });
 

@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 import type { ConfigPushResult } from '#src/api/types/config-results.ts';
 import { configText } from '#src/sim/daemon-run.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { activeResources, follows, nextVersion, push, res } from '#test/cluster/support/configs.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const PLAN = { nodes: 2, services: [{ name: 'web', resources: [res('ip'), res('httpd')] }] };
 

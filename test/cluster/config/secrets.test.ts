@@ -4,11 +4,11 @@
  */
 import { expect, test } from 'vitest';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
-import { FENCE_PROGRAM } from '#src/sim/power.ts';
 import type { Program } from '#src/sim/processes.ts';
 import { SERVICE_PROGRAM } from '#src/sim/services.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
+import { FENCE_PROGRAM } from '#test/simulator/power.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
 import { asked, eventsOf, statusOf } from '../support/cluster.ts';
 
 const NOT_RUNNING = 7;

@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import { configWaits } from '#src/cluster/config/status.ts';
 import { CONFIG_KEY } from '#src/cluster/ledger/config-record.ts';
 import { asWait } from '#src/conditions/catalog.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { ledgerOf, nodeEntry, record } from '#test/membership/support/samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 test.each([
   ['member', 'process:old stopped'],

@@ -3,12 +3,12 @@ import { expect, test } from 'vitest';
 import type { HostCheck } from '#src/cluster/base/configuration.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { createProblems } from '#src/config/reading/problems.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { configText } from '#src/sim/daemon-run.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, prefers, statusOf } from '#test/cluster/support/cluster.ts';
 import { nextVersion, push, res, svc } from '#test/cluster/support/configs.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const FINDING = 'cluster.xml:1:1: warning: unit ap.service does not exist (did you mean "app.service"?)';
 

@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { configText } from '#src/sim/daemon-run.ts';
 import type { Dice } from '#src/sim/random.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { activeResources, follows, nextVersion, push, res, svc } from '#test/cluster/support/configs.ts';
 import { sample } from '#test/runner/full-length.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const NAMES = ['a', 'b', 'c'];
 const DOMAINS = [prefers('first', 1, 2, 3), prefers('second', 2, 3, 1)];

@@ -1,7 +1,7 @@
 /** The warning for a directive that nodes in another partition may not have received. */
 import { expect, test } from 'vitest';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const SERVICES = [{ name: 'web' }];
 

@@ -1,7 +1,7 @@
 /** Two services that name one disk. The simulator fails any step in which both are active (S1). */
 import { expect, test } from 'vitest';
-import { createWorld } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
+import { createWorld } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { asked, prefers, runningCluster, statusOf } from '../support/cluster.ts';
 import { nextVersion, push, res, svc } from '../support/configs.ts';
 

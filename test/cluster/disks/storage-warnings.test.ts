@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 import { fenceKey, newFence } from '#src/cluster/ledger/records.ts';
 import { storageWarnings } from '#src/cluster/ledger/storage-records.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { ledgerOf, record, view } from '#test/membership/support/samples.ts';
 import { entry } from '#test/resources/service-samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const WEB = ['service:web'];
 const FENCE = 'guest.stalled, picket fence node2';

@@ -1,9 +1,9 @@
 /** Both hosts boot together. Their copies become usable at slightly different times, which must not decide the placement. */
 import { expect, onTestFinished, test } from 'vitest';
-import { createWorldFrom } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { AS_IN_THE_GUIDE, NODES, pairXml, RECOMMENDED, type Wiring } from '#test/simulator/pair/config.ts';
 import { readSimulationConfig } from '#test/simulator/scenario/config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 /** Each guest prefers the node with its own number, and does not fail back. */
 function bootPair(wiring: Wiring, seed: number): World {

@@ -6,7 +6,7 @@ import { createDrbdClaims } from '#src/cluster/drbd/claims.ts';
 import { type DrbdFacts, decideDrbd, type PeerCopy } from '#src/cluster/drbd/decision.ts';
 import { connectionTo, findDrbdPeer } from '#src/cluster/drbd/peer.ts';
 import { withStandAlone } from '#src/drbd/condition.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const FROZEN: DrbdResource = {
   name: 'r0',

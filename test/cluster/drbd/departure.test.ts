@@ -1,11 +1,11 @@
 /** A node that leaves also leaves the write path of DRBD. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { Action } from '#src/sim/action.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, statusOf } from '#test/cluster/support/cluster.ts';
+import type { Action } from '#test/simulator/actions/action.ts';
 import { readScenarioConfig } from '#test/simulator/scenario/config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const [WEB, MAIL] = ['service:web', 'service:mail'];
 

@@ -1,12 +1,12 @@
 /** Whether a copy is current while its peer has no disk. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import type { Action } from '#src/sim/action.ts';
 import type { Program } from '#src/sim/processes.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, statusOf } from '#test/cluster/support/cluster.ts';
+import type { Action } from '#test/simulator/actions/action.ts';
 import { readScenarioConfig } from '#test/simulator/scenario/config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 /** This service runs on node 2, and uses r1. */
 const MAIL = 'service:mail';

@@ -1,10 +1,11 @@
 /** The replication cable fails while both nodes are Primary for a live migration. The simulator checks S1, S5 and S6. */
 import { expect, onTestFinished, test } from 'vitest';
-import type { Action, Manner } from '#src/sim/action.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
+import type { Manner } from '#src/sim/guests.ts';
+import type { Action } from '#test/simulator/actions/action.ts';
 import { CABLE, NODES, pairXml, RECOMMENDED } from '#test/simulator/pair/config.ts';
 import { readSimulationConfig } from '#test/simulator/scenario/config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const owners = (world: World) => world.config.services.flatMap(({ id }) => world.where(id));
 

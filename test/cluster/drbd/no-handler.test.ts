@@ -1,8 +1,8 @@
 /** DRBD's fence-peer handler always exits with 1 and never reaches the daemon, as it does under SELinux. */
 import { expect, test } from 'vitest';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, confirmDown, serviceOn, statusOf } from '#test/cluster/support/cluster.ts';
 import { clusterWithDrbd9, type Drbd9 } from '#test/cluster/support/drbd9.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 async function withoutHandler(nodes: number): Promise<Drbd9> {
   return Object.assign(await clusterWithDrbd9(nodes), { handlerRuns: false });

@@ -3,13 +3,13 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { DrbdUseDataCommand } from '#src/api/types/commands.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
-import type { Action } from '#src/sim/action.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, serviceOn, statusOf } from '#test/cluster/support/cluster.ts';
 import { nextVersion, push } from '#test/cluster/support/configs.ts';
+import type { Action } from '#test/simulator/actions/action.ts';
 import { readScenarioConfig } from '#test/simulator/scenario/config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 /** This service uses r0, and prefers node 1, which is the absent node. */
 const WEB = 'service:web';

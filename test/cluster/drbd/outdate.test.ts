@@ -1,11 +1,11 @@
 /** Only the replication link fails. The simulator checks S5 and S6 at every step. */
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Action } from '#src/sim/action.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
+import type { Action } from '#test/simulator/actions/action.ts';
 import { readScenarioConfig } from '#test/simulator/scenario/config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const CUT: Action = { kind: 'cut', from: 1, to: 2, oneWay: false, link: 0 };
 const PATH = 'test/scenarios/clusters/two-node-drbd.xml';

@@ -4,9 +4,9 @@ import { drbdProof, type LastFence } from '#src/cluster/drbd/facts.ts';
 import { fenceKey, newFence } from '#src/cluster/ledger/records.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Incarnation, NodeRecord } from '#src/membership/types.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { incarnation, ledgerOf, nodeEntry, record } from '#test/membership/support/samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 interface Case {
   readonly standing?: NodeRecord['standing'];

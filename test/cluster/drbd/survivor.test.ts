@@ -1,8 +1,8 @@
 /** Node 2 of the recommended pair loses its peer and the witness. The simulator checks S1 and S6 at every step. */
 import { expect, test } from 'vitest';
-import { useAllData } from '#src/sim/drbd-operator.ts';
 import { redundancy } from '#src/views/derived/redundancy.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
+import { useAllData } from '#test/simulator/actions/drbd-operator.ts';
 import { CABLE, pairXml, RECOMMENDED } from '#test/simulator/pair/config.ts';
 import { pullCords, stopPicket } from '#test/simulator/pair/faults.ts';
 import { createPair, type Pair } from '#test/simulator/pair/pair.ts';

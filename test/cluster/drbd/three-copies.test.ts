@@ -1,9 +1,9 @@
 /** DRBD 9 with three copies: `drbdadm resume-io` lifts every suspension, so a proof about one peer is not enough. */
 import { expect, onTestFinished, test } from 'vitest';
 import type { Program } from '#src/sim/processes.ts';
-import { createWorld } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { confirmDown, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+import { createWorld } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 interface Primary {
   /** The disk states of the disconnected peers. */

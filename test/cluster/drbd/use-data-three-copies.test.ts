@@ -1,9 +1,9 @@
 /** `picket drbd use-data` after a blackout from which only two of three hosts return. */
 import { expect, test } from 'vitest';
 import type { CommandResult } from '#src/api/types/commands.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, confirmDown, statusOf } from '#test/cluster/support/cluster.ts';
 import { clusterWithDrbd9, type Drbd9 } from '#test/cluster/support/drbd9.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 /** Node 1 stays dead, and so does its BMC. */
 async function blackout(): Promise<Drbd9> {

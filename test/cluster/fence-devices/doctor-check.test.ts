@@ -1,10 +1,10 @@
 /** `picket doctor` checks the fence devices instead of relying on the last periodic check. */
 import { expect, test } from 'vitest';
 import { areasWithoutErrors, examine } from '#src/apps/cli/doctor/command.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 async function doctor(world: World, node: number) {
   const client = { doctor: world.host(node).daemon?.doctor, status: async () => statusOf(world, node) };

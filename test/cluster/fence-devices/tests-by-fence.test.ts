@@ -4,8 +4,8 @@ import { testsByFence } from '#src/cluster/fence-devices/tests-by-fence.ts';
 import { type FenceRecord, newFence } from '#src/cluster/ledger/records.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { fenceDevices } from '#src/fencing/agents/device-list.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { ledgerOf, record } from '#test/membership/support/samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const NODE = clusterConfig({ nodes: 2, services: [] }).nodes[1] as NodeConfig;
 const FENCED: FenceRecord = {

@@ -4,9 +4,9 @@ import { createFenceController } from '#src/cluster/fencing/controller.ts';
 import { fenceKey, newFence } from '#src/cluster/ledger/records.ts';
 import type { FenceJob } from '#src/fencing/fence-types.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { epoch, incarnation, ledgerOf, nodeEntry, record } from '#test/membership/support/samples.ts';
 import { NOW } from '#test/resources/service-samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 test('a node that was confirmed down while agents of the previous view were running is not fenced', async () => {
   const agentsGone = Promise.withResolvers<void>();

@@ -1,7 +1,7 @@
 /** confirm-down is refused while heartbeats arrive from the node, and is void if the node reappears. */
 import { describe, expect, test } from 'vitest';
-import { createWorld } from '#src/sim/world.ts';
 import { confirmDown, isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import { createWorld } from '#test/simulator/world.ts';
 
 /** initdead is long enough that no node continues without the missing ones during these tests. */
 const TOLERANT = { nodes: 3, services: [{ name: 'a' }], heartbeat: { initdead: 60_000 } };

@@ -4,8 +4,6 @@ import { recentFalseProofs } from '#src/cluster/fencing/status.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import { toLedger } from '#src/membership/ledger.ts';
 import { guestAgent } from '#src/sim/guest-agent.ts';
-import { readLedger } from '#src/sim/ledger-file.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { check } from '#src/views/status/check.ts';
 import {
   asked,
@@ -17,6 +15,8 @@ import {
   statusOf,
 } from '#test/cluster/support/cluster.ts';
 import { guest } from '#test/cluster/support/guests.ts';
+import { readLedger } from '#test/simulator/rules/ledger-file.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const GUEST = 'service:g';
 const PLAIN = 'service:web';

@@ -6,9 +6,9 @@ import { createContainment } from '#src/cluster/fencing/containment.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { TreeResult } from '#src/resources/node/local-types.ts';
 import type { LocalState } from '#src/resources/service-entry.ts';
-import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
+import { type ClusterPlan, clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const service = (name: string, ...types: string[]) => ({
   name,

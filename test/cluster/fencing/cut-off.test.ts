@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { Commands } from '#src/base/ports.ts';
 import { findCutOff } from '#src/cluster/fencing/cut-off.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const WEB = '10.9.0.80';
 const LINKS = ['10.0.0.1', '10.1.0.1'];

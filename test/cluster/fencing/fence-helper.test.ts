@@ -8,13 +8,13 @@ import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import type { Ledger } from '#src/membership/types.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import type { Request } from '#src/wire/frames.ts';
 import { UNUSED_BY_PROGRAMS } from '#test/fencing/support/world.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { epoch, incarnation, ledgerOf, member, nodeEntry, record } from '#test/membership/support/samples.ts';
 import { NOW } from '#test/resources/service-samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const FENCE = newFence(3, 1, { asked: false, lookFirst: false }, NOW);
 const LOST = ledgerOf(record('node:3', nodeEntry('lost', incarnation(3))), record(fenceKey('9-3'), FENCE));

@@ -3,8 +3,8 @@ import { describe, expect, test } from 'vitest';
 import { findLoop, LOOP_WINDOW_MS, letIn, letInKey } from '#src/cluster/fencing/fence-loop.ts';
 import { type FenceRecord, fenceKey, newFence } from '#src/cluster/ledger/records.ts';
 import type { Ledger, LedgerRecord } from '#src/membership/types.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, eventsOf, isWhole, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const NOW = 1_000_000_000;
 const MINUTE = 60_000;

@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import type { Commands } from '#src/base/ports.ts';
 import { createHostWatch, exclusiveAddresses } from '#src/cluster/fencing/host-watch.ts';
 import { createClock } from '#src/sim/clock.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { testDisk } from '#test/membership/support/disk.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 test('a ping reply applies only to the outage in which it arrived', async () => {
   const { timeline, life } = testDisk();

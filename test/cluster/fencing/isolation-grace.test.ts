@@ -1,11 +1,11 @@
 /** After its own isolation, a node gives its peer time to reconnect. The pair has no direct cable and no guests on DRBD. */
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { createWorldFrom } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { isWhole, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { AS_IN_THE_GUIDE, pairXml } from '#test/simulator/pair/config.ts';
 import { createSwitch, PORTS, type Port, type Switch } from '#test/simulator/pair/switch.ts';
 import { readSimulationConfig } from '#test/simulator/scenario/config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 interface Outage {
   readonly world: World;

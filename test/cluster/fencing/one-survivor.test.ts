@@ -1,10 +1,10 @@
 /** With BMCs that cut the power late, a partition powers off only one of two nodes, whatever has happened before. */
 import { expect, test } from 'vitest';
-import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { configText } from '#src/sim/daemon-run.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { operate } from '#test/cluster/operations/steps.ts';
 import { isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import { type ClusterPlan, clusterConfig } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const LATE_MS = 4_500;
 const WITNESS = {

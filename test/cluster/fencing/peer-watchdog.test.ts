@@ -5,8 +5,8 @@
 import { expect, test } from 'vitest';
 import { findUnfed, type PeerWatchdogDeps } from '#src/cluster/fencing/race-controller.ts';
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const { heartbeat } = clusterConfig({ nodes: 2, services: [] });
 const DEAD = { silentFor: 10_500, knowsFor: 500 };

@@ -1,8 +1,8 @@
 /** Two nodes with ping targets: a node that reaches nothing does not fence. */
 import { expect, test } from 'vitest';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { eventsOf, isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 /** Node 1 has the higher fencing priority, so it would fence first. */
 const PLAN: ClusterPlan = {

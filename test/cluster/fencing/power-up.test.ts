@@ -1,11 +1,11 @@
 /** Which nodes Picket powers on after a power loss, and the remedies for a node that has power but does not join. */
 import { describe, expect, test } from 'vitest';
-import type { Action } from '#src/sim/action.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
 import { asked, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+import type { Action } from '#test/simulator/actions/action.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 import { AS_IN_THE_GUIDE, type Wiring } from '#test/simulator/pair/config.ts';
 import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
 
 const BOOT_MS = 20_000;
 

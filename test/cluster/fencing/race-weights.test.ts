@@ -10,9 +10,9 @@ import {
 } from '#src/cluster/fencing/race-weights.ts';
 import { type FenceRecord, newFence } from '#src/cluster/ledger/records.ts';
 import type { Place } from '#src/fencing/race.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { ledgerOf, record } from '#test/membership/support/samples.ts';
 import { entry } from '#test/resources/service-samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const config = clusterConfig({
   nodes: 2,

@@ -7,8 +7,8 @@ import { WITNESS_ROLE_KEY, type WitnessRole } from '#src/cluster/ledger/witness-
 import type { FenceJob } from '#src/fencing/fence-types.ts';
 import { nodeKey } from '#src/membership/ledger.ts';
 import type { Ledger, LedgerRecord } from '#src/membership/types.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { type ManualClock, manualClock } from '#test/host/manual-clock.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const incarnation = (boot: string): { boot: string; count: number } => ({ boot, count: 1 });
 const EPOCH = { number: 2, proposer: 1, incarnation: incarnation('a') };

@@ -9,7 +9,7 @@ import { memoryKey } from '#src/cluster/ledger/memory-records.ts';
 import type { NewGuest } from '#src/cluster/reporter/predictions.ts';
 import { memoryWarnings } from '#src/reporting/readiness/new-guest.ts';
 import { createSurvey } from '#src/reporting/readiness/survey.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const base = clusterConfig({ nodes: 2, services: [{ name: 'a' }] });
 const config = {

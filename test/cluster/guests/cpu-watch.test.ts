@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 import { createCpuWatch } from '#src/cluster/guests/cpu-watch.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { scriptLibvirt } from '#test/agents/vm/scripted-libvirt.ts';
 import { capabilities, liveXml, MODEL, PASSTHROUGH } from '#test/libvirt/cpu-samples.ts';
 import { ledgerOf, record } from '#test/membership/support/samples.ts';
 import { entry } from '#test/resources/service-samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 function watching(here: string, there: string, cpu = PASSTHROUGH) {
   const timeline = createTimeline();

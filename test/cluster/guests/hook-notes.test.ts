@@ -1,8 +1,8 @@
 /** The files that the libvirt hook reads: the guests in cluster.xml, and those that this daemon is starting. */
 import { expect, test } from 'vitest';
 import { createGuestNotes } from '#src/cluster/guests/hook-notes.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { SILENT } from '#test/host/silent-log.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 function notes(disk = new Map<string, string>()) {
   const files = {

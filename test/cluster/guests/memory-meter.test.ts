@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { createMemoryMeter } from '#src/cluster/guests/memory-meter.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import { serviceConfig } from '#src/sim/cluster-config.ts';
 import { virshPorts } from '#test/libvirt/ports.ts';
+import { serviceConfig } from '#test/simulator/cluster-config.ts';
 
 const HUGE = '<memoryBacking><hugepages/></memoryBacking>';
 const xml = (mebibytes: number, more = ''): string =>

@@ -6,9 +6,9 @@ import { createMigrationWatch } from '#src/cluster/guests/migration-watch.ts';
 import { createStreamPorts } from '#src/cluster/health/stream-ports.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { ledgerOf, record } from '#test/membership/support/samples.ts';
 import { entry } from '#test/resources/service-samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const [FIRST, SECOND] = ['qemu+ssh://10.0.0.2/system', 'qemu+ssh://10.0.1.2/system'];
 const TLS = 'qemu+tls://10.0.0.2/system';

@@ -5,10 +5,10 @@ import type { ClusterControl } from '#src/api/operations.ts';
 import type { ServiceCommand } from '#src/api/types/commands.ts';
 import { pause } from '#src/base/ports.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import { guestAgent } from '#src/sim/guest-agent.ts';
 import { change } from '#src/sim/services.ts';
-import type { World } from '#src/sim/world-type.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { asked, prefers, runningCluster, serviceOn, statusOf } from '../support/cluster.ts';
 import { follows, nextVersion, push } from '../support/configs.ts';
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { mayStartHere, objectionOf } from '#src/cluster/guests/start-guard.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const GUEST = { type: 'vm', name: 'web0', id: 'vm:web0' };
 const base = clusterConfig({ nodes: 2, services: [{ name: 'disk' }] });

@@ -4,12 +4,12 @@ import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import { drbdadm } from '#src/sim/drbd-tools.ts';
-import { readLedger } from '#src/sim/ledger-file.ts';
-import { createWorld } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole } from '#test/cluster/support/cluster.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import { readLedger } from '#test/simulator/rules/ledger-file.ts';
+import { createWorld } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const A = 'service:a';
 

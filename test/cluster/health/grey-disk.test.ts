@@ -1,7 +1,7 @@
 /** Gray failure: a member that sends heartbeats but whose disk returns errors is treated as dead. */
 import { describe, expect, test } from 'vitest';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import { isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
 
 const coordinatorOf = (name: string | undefined): number => Number(name?.slice('node'.length));
 

@@ -2,11 +2,11 @@
 import { describe, expect, test } from 'vitest';
 import { cutOffFromClients } from '#src/cluster/ledger/network-records.ts';
 import { toLedger } from '#src/membership/ledger.ts';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
-import { readLedger } from '#src/sim/ledger-file.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, eventsOf, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { expectNoRestart, guest, places, powerLosses } from '#test/cluster/support/guests.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import { readLedger } from '#test/simulator/rules/ledger-file.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const ON_LAN = { bridge: 'br0' };
 const A = { ...guest('a', ON_LAN), domain: 'first' };

@@ -7,11 +7,11 @@ import { warningsKey, warningsRecord } from '#src/cluster/ledger/warning-records
 import type { SensorFault } from '#src/fencing/drivers/driver.ts';
 import type { Ledger, View } from '#src/membership/types.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { configText } from '#src/sim/daemon-run.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, eventsOf, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { realPorts } from '#test/fencing/support/world.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 function mdstat(members: string, counts: string, sync?: string, metadata = '1.2'): string {
   return `Personalities : [raid1] [raid6] [raid5] [raid4] [raid0] 

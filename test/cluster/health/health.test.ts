@@ -1,11 +1,11 @@
 /** `<health>` and `needs`: an unhealthy node loses the services that need the check, and all nodes report it. */
 import { describe, expect, test } from 'vitest';
 import type { HealthCheck } from '#src/config/model.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import type { Program } from '#src/sim/processes.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, eventsOf, isWhole, prefers, statusOf } from '#test/cluster/support/cluster.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 /** Uses the simulated ping target of each node. */
 const UPLINK: HealthCheck = {

@@ -1,7 +1,7 @@
 /** With two links, the loss of one only reroutes sessions, and the fault is reported. */
 import { expect, test } from 'vitest';
-import { createWorld } from '#src/sim/world.ts';
 import { eventsOf, isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import { createWorld } from '#test/simulator/world.ts';
 
 const services = [
   { name: 'web', domain: 'first' },

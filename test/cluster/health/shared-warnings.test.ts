@@ -4,10 +4,10 @@ import { createRegistry } from '#src/agents/registry.ts';
 import { warningsRecord } from '#src/cluster/ledger/warning-records.ts';
 import type { Agent, MonitorResult } from '#src/config/agent.ts';
 import { simAgent } from '#src/sim/services.ts';
-import { createWorld } from '#src/sim/world.ts';
 import { check } from '#src/views/status/check.ts';
 import { serviceRows } from '#src/views/status/services.ts';
 import { isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+import { createWorld } from '#test/simulator/world.ts';
 
 const PAUSED: MonitorResult = { status: 'degraded', reason: 'the guest is paused' };
 const FULL: MonitorResult = { ...PAUSED, fullImages: ['/srv/nas/a.raw'] };

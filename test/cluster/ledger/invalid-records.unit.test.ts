@@ -27,7 +27,7 @@ import { decode } from '#src/membership/ledger-store.ts';
 import { findLost } from '#src/membership/lost.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { UNTOUCHED, wantsStart } from '#src/resources/rules/service-record.ts';
-import { withRecordCheck } from '#src/sim/rules/record-invariants.ts';
+import { withRecordCheck } from '#test/simulator/rules/record-invariants.ts';
 
 const SELF = { id: 1, incarnation: { boot: 'a', count: 1 } };
 const PEER = { id: 2, incarnation: { boot: 'b', count: 1 } };

@@ -8,7 +8,6 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, LedgerRecord, NodeRecord, NodeStanding } from '#src/membership/types.ts';
 import { returnsTo } from '#src/resources/flapping.ts';
 import type { LocalState, ServiceEntry } from '#src/resources/service-entry.ts';
-import { clusterConfig, serviceConfig } from '#src/sim/cluster-config.ts';
 import { mergeContext } from '#test/cluster/support/merge.ts';
 import {
   boot,
@@ -20,6 +19,7 @@ import {
   record,
 } from '#test/membership/support/samples.ts';
 import { entry, NOW } from '#test/resources/service-samples.ts';
+import { clusterConfig, serviceConfig } from '#test/simulator/cluster-config.ts';
 
 const WEB = 'service:web';
 

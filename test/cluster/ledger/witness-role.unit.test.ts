@@ -15,8 +15,8 @@ import {
   witnessRole,
 } from '#src/cluster/ledger/witness-role.ts';
 import type { Ledger, NodeStanding } from '#src/membership/types.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { boot, epoch, incarnation, ledgerOf, nodeEntry, record } from '#test/membership/support/samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const ledger = (role: WitnessRole, peer: NodeStanding = 'member'): Ledger =>
   ledgerOf(record('witness-role', role), record('node:2', nodeEntry(peer, incarnation(2))));

@@ -4,10 +4,10 @@ import { type Files, HostError, type LockManager } from '#src/base/ports.ts';
 import type { LockspaceOrder } from '#src/cluster/base/call-schemas.ts';
 import { createLockspaceKeeper } from '#src/cluster/lockspaces/keeper.ts';
 import { createClock } from '#src/sim/clock.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { testDisk } from '#test/membership/support/disk.ts';
 import { boot, epoch } from '#test/membership/support/samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const EPOCH = epoch(1);
 const INSPECT: LockspaceOrder = { epoch: EPOCH, step: 'look' };

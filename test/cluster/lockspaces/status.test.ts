@@ -1,9 +1,9 @@
 /** Every member shows the same lockspace status, although only the coordinator sees all nodes. */
 import { expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { confirmDown, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { res } from '#test/cluster/support/configs.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 /** Five nodes, of which 1, 2 and 4 have mounted a file system. */
 function sharedByThree(): Promise<World> {

@@ -1,10 +1,10 @@
 /** GFS2 withdraws on Linux 6.19. The simulator fails a test in which a lockspace continues without the dirty journal. */
 
 import { expect, test } from 'vitest';
-import { createWorld } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { isWhole, statusOf } from '#test/cluster/support/cluster.ts';
 import { res } from '#test/cluster/support/configs.ts';
+import { createWorld } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 /** Three nodes share a file system, which withdraws on node 1, the coordinator. No monitor notices, so no reset follows. */
 async function withdrawn(newKernels: readonly number[]): Promise<World> {

@@ -4,10 +4,10 @@ import { createDeparture } from '#src/cluster/operations/departure.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { ledgerOf, record, view } from '#test/membership/support/samples.ts';
 import { entry, NOW } from '#test/resources/service-samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 import { asked, isWhole, prefers, runningCluster, serviceOn, statusOf } from '../support/cluster.ts';
 
 test('a node that may be running a service that it does not own cannot leave until that is resolved', async () => {

@@ -1,7 +1,7 @@
 /** Network partitions: exactly one partition continues, and a minority changes nothing. */
 import { describe, expect, test } from 'vitest';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
-import type { World } from '#src/sim/world-type.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { asked, isWhole, prefers, runningCluster, serviceOn, statusOf } from '../support/cluster.ts';
 
 const services = [

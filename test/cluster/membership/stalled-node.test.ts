@@ -2,8 +2,8 @@
  * A daemon that stalls for longer than deadtime confirms its view before it resumes pending work, or drops that work.
  */
 import { expect, test } from 'vitest';
-import type { World } from '#src/sim/world-type.ts';
 import { isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const services = [1, 2, 3, 4, 5].map((id) => ({ name: `s${id}` }));
 const FIVE = { nodes: 5, services };

@@ -1,6 +1,6 @@
 /** An interrupted cold start: a view that was stored but never activated does not end the startup wait. */
 import { expect, test } from 'vitest';
-import { createWorld } from '#src/sim/world.ts';
+import { createWorld } from '#test/simulator/world.ts';
 import { isWhole, statusOf } from '../support/cluster.ts';
 import { storedOn } from '../support/stored.ts';
 

@@ -3,12 +3,12 @@ import { expect, test } from 'vitest';
 import type { ConfigApplyCommand } from '#src/api/types/rolling.ts';
 import { mixedObjections } from '#src/cluster/operations/rolling/mixed-settings.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { configText } from '#src/sim/daemon-run.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { push } from '#test/cluster/support/configs.ts';
 import { sample } from '#test/runner/full-length.ts';
+import { type ClusterPlan, clusterConfig } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { type Operator, operate, watchServices } from './steps.ts';
 
 const PAIR: ClusterPlan = { nodes: 2, services: [{ name: 'a' }, { name: 'b' }] };

@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 import type { ConfigApplyResult } from '#src/api/types/config-results.ts';
 import { previewLines } from '#src/apps/cli/rolling/preview-text.ts';
 import type { ClusterConfig, FenceDevice } from '#src/config/model.ts';
-import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { configText } from '#src/sim/daemon-run.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, eventsOf, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import { type ClusterPlan, clusterConfig } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { operate } from './steps.ts';
 
 const PAIR: ClusterPlan = { nodes: 2, services: [{ name: 'a' }] };

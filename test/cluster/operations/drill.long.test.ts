@@ -5,8 +5,6 @@ import type { DrillStatus } from '#src/api/types/status.ts';
 import { offTime } from '#src/cluster/fencing/off-times.ts';
 import { ASSUMED_OFF_MS } from '#src/fencing/race.ts';
 import { toLedger } from '#src/membership/ledger.ts';
-import { readLedger } from '#src/sim/ledger-file.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { drillFindings, drillNotes } from '#src/views/doctor/drills.ts';
 import { asked, isWhole, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import {
@@ -18,6 +16,8 @@ import {
   waitsOn,
 } from '#test/cluster/support/guests.ts';
 import { sample } from '#test/runner/full-length.ts';
+import { readLedger } from '#test/simulator/rules/ledger-file.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 function drill(world: World, node: number, more: Partial<DrillCommand> = {}): Promise<PlanResult> {
   return asked(world, world.host(2).daemon?.reboots.drill({ node: `node${node}`, who: 'erika', ...more }));

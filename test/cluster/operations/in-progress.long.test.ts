@@ -5,11 +5,11 @@ import { hasCode } from '#src/conditions/catalog.ts';
 import { configText } from '#src/sim/daemon-run.ts';
 import { sharedKeyFile } from '#src/sim/key-files.ts';
 import type { SimulatedNode } from '#src/sim/node.ts';
-import { createWorld } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
 import { guest } from '#test/cluster/support/guests.ts';
 import { sample } from '#test/runner/full-length.ts';
+import { createWorld } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { operate, watchServices } from './steps.ts';
 
 /** Node 1 is the coordinator. Each node runs a guest. */

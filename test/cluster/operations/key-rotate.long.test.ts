@@ -1,10 +1,10 @@
 /** A key rotation disturbs nothing, and can be interrupted at any step. */
 import { expect, test } from 'vitest';
 import { parseKeys } from '#src/config/key-file.ts';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { sample } from '#test/runner/full-length.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { type Operator, operate, watchServices } from './steps.ts';
 
 const PATH = '/etc/picket/key';

@@ -1,7 +1,7 @@
 /** The warnings about migrations in the plan of a reboot. */
 import { expect, test } from 'vitest';
 import { migrationRisks } from '#src/cluster/operations/reboot/plan.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 test.each([
   [['node1'], ['vm:a'], ['node1 did not complete the test of its live migrations, so they may fail.']],

@@ -4,12 +4,12 @@ import type { ConfigApplyResult } from '#src/api/types/config-results.ts';
 import type { ConfigApplyCommand } from '#src/api/types/rolling.ts';
 import { nodeChangeObjection } from '#src/cluster/operations/rolling/mixed-settings.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { configText } from '#src/sim/daemon-run.ts';
 import type { SimulatedNode } from '#src/sim/node.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import { type ClusterPlan, clusterConfig } from '#test/simulator/cluster-config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { operate } from './steps.ts';
 
 const services = [{ name: 'a' }];

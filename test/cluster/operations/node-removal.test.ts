@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 import type { ConfigApplyResult } from '#src/api/types/config-results.ts';
 import type { ConfigApplyCommand } from '#src/api/types/rolling.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
-import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { configText } from '#src/sim/daemon-run.ts';
 import type { Program } from '#src/sim/processes.ts';
-import { createWorld } from '#src/sim/world.ts';
 import { asked, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+import { type ClusterPlan, clusterConfig } from '#test/simulator/cluster-config.ts';
+import { createWorld } from '#test/simulator/world.ts';
 
 const DISK = {
   ...RESOURCE_DEFAULTS,

@@ -1,7 +1,7 @@
 /** Cluster-wide operations that overlap each other, or whose records return with a node that was away. */
 import { expect, test } from 'vitest';
 import { configText } from '#src/sim/daemon-run.ts';
-import type { World } from '#src/sim/world-type.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { asked, isWhole, runningCluster, statusOf } from '../support/cluster.ts';
 import { expectNoRestart, guest, guestOnEachNode, places, powerLosses, waitsOn } from '../support/guests.ts';
 

@@ -1,8 +1,6 @@
 /** `picket reboot --all` continues without its client and its first coordinator, and stops at the first problem. */
 import { expect, test } from 'vitest';
 import type { PlanResult, RollingRebootCommand } from '#src/api/types/reboots.ts';
-import type { Action } from '#src/sim/action.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import {
   expectNoRestart,
@@ -13,6 +11,8 @@ import {
   powerLosses,
   waitsOn,
 } from '#test/cluster/support/guests.ts';
+import type { Action } from '#test/simulator/actions/action.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 function rebootAll(world: World, more: RollingRebootCommand = {}): Promise<PlanResult> {
   return asked(world, world.host(2).daemon?.reboots.all({ who: 'erika', ...more }));

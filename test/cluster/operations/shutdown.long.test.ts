@@ -5,11 +5,11 @@ import { afterEach, expect, test, vi } from 'vitest';
 import type { ShutdownCommand } from '#src/api/types/shutdown.ts';
 import { palette } from '#src/apps/cli/shared/terminal.ts';
 import { change, simAgent } from '#src/sim/services.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { problemSections } from '#src/views/status/problems.ts';
 import { sample } from '#test/runner/full-length.ts';
 import { readScenarioConfig } from '#test/simulator/scenario/config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { asked, isWhole, prefers, runningCluster, serviceOn, statusOf } from '../support/cluster.ts';
 
 const UPS = { poweroff: true, within: 60_000 };

@@ -2,8 +2,8 @@
 import { expect } from 'vitest';
 import type { StepResult } from '#src/api/types/rolling.ts';
 import type { SimulatedNode } from '#src/sim/node.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 export interface Operator {
   readonly at: number;

@@ -1,11 +1,11 @@
 /** A self-fencing pair with a witness gets a third node, and loses it again. */
 import { expect, test } from 'vitest';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { configText } from '#src/sim/daemon-run.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { operate } from './steps.ts';
 
 const ALL = [1, 2, 3];

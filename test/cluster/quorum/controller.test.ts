@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest';
 import { createQuorumController, type QuorumControllerDeps } from '#src/cluster/quorum/controller.ts';
 import { createRandom } from '#src/host/random.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { epoch, member, view } from '#test/membership/support/samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 import { KEYS, settle, wayTo, witnessServer } from '#test/witness/support.ts';
 
 const WITNESSED = clusterConfig({

@@ -2,10 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import { createNoQuorum } from '#src/cluster/quorum/no-quorum.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
-import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { createLife } from '#src/sim/life.ts';
 import { createWorldLog } from '#src/sim/log.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { redundancy } from '#src/views/derived/redundancy.ts';
 import { pageView } from '#src/views/web/page-view.ts';
 import {
@@ -16,6 +14,8 @@ import {
   serviceOn,
   statusOf,
 } from '#test/cluster/support/cluster.ts';
+import { type ClusterPlan, clusterConfig } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const PLAN: ClusterPlan = {
   nodes: 3,

@@ -10,12 +10,12 @@ import { commandLine } from '#src/conditions/step.ts';
 import { moveVote } from '#src/config/edit/node-votes.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { configText } from '#src/sim/daemon-run.ts';
-import { FENCE_PROGRAM } from '#src/sim/power.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { operate } from '#test/cluster/operations/steps.ts';
 import { isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+import { FENCE_PROGRAM } from '#test/simulator/power.ts';
 import { readSimulationConfig } from '#test/simulator/scenario/config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const configOf = (xml: string): ClusterConfig => readSimulationConfig(xml, 'cluster.xml').config;
 const range = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);

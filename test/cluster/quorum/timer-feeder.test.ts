@@ -7,9 +7,9 @@ import {
   type TimerFeeder,
   type TimerFeederDeps,
 } from '#src/cluster/quorum/timer-feeder.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const BASE = clusterConfig({ nodes: 2, services: [] });
 const HEARTBEAT = { ...BASE.heartbeat, keepalive: 500, deadtime: 10_000, fastFailover: true as const };

@@ -3,9 +3,9 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { HostError, type Watchdog } from '#src/base/ports.ts';
 import { createWatchdogController } from '#src/cluster/quorum/watchdog-controller.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 type Deps = Parameters<typeof createWatchdogController>[0];
 

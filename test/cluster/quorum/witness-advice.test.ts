@@ -4,17 +4,17 @@ import type { Code } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { toLedger } from '#src/membership/ledger.ts';
 import { expectedFailovers } from '#src/reporting/status/failover-times.ts';
-import { useAllData } from '#src/sim/drbd-operator.ts';
-import { readLedger } from '#src/sim/ledger-file.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
 import { clusterFindings } from '#src/views/doctor/cluster.ts';
 import { powerLossNotes } from '#src/views/doctor/power-loss.ts';
 import { check } from '#src/views/status/check.ts';
 import { confirmDown, statusOf } from '#test/cluster/support/cluster.ts';
+import { useAllData } from '#test/simulator/actions/drbd-operator.ts';
 import { pairXml, RECOMMENDED } from '#test/simulator/pair/config.ts';
 import { pullCords } from '#test/simulator/pair/faults.ts';
 import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
+import { readLedger } from '#test/simulator/rules/ledger-file.ts';
 import { readSimulationConfig } from '#test/simulator/scenario/config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
 
 async function started(): Promise<Pair> {
   const pair = createPair(RECOMMENDED, 1);

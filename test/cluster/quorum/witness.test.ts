@@ -1,9 +1,9 @@
 /** Two nodes and a witness: only the node with the witness vote fences and continues. */
 import { describe, expect, test } from 'vitest';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
-import { createWorld } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { isWhole, prefers, runningCluster, serviceOn, statusOf } from '#test/cluster/support/cluster.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import { createWorld } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const quorum = {
   twoNode: false,

@@ -1,6 +1,6 @@
 /** `systemctl restart picket` keeps services running. The node is fenced only if it stays away for too long. */
 import { describe, expect, test } from 'vitest';
-import type { World } from '#src/sim/world-type.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { asked, isWhole, runningCluster, simulation, statusOf } from '../support/cluster.ts';
 
 const TWO = { nodes: 2, services: [{ name: 'a' }, { name: 'b' }] };

@@ -1,7 +1,7 @@
 /** Daemons and hosts that come back: their reports are trusted, and no service starts while its state is in doubt. */
 import { describe, expect, test } from 'vitest';
-import { createWorld } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
+import { createWorld } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { confirmDown, isWhole, prefers, runningCluster, serviceOn, statusOf } from '../support/cluster.ts';
 
 const TWO = { nodes: 2, services: [{ name: 'a' }, { name: 'b' }] };

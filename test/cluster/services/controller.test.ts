@@ -5,11 +5,11 @@ import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { createServiceController, type ServiceController } from '#src/cluster/services/controller.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { createClock, createTimeline, type Timeline } from '#src/sim/clock.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { UNHINDERED } from '#test/cluster/support/unhindered.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { ledgerOf, record } from '#test/membership/support/samples.ts';
 import { entry, NOW } from '#test/resources/service-samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const WEB = 'service:web';
 const NO_ANSWER: Performed = { kind: 'unknown', reason: 'no answer' };

@@ -1,8 +1,8 @@
 /** A migrated guest runs on the target while the source is still freeing its memory. */
 import { expect, test } from 'vitest';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, eventsOf, isWhole, runningCluster, serviceOn } from '#test/cluster/support/cluster.ts';
 import { expectNoRestart, guest, guestOnDrbd } from '#test/cluster/support/guests.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const ID = 'service:a';
 const EXIT_MS = 8_000;

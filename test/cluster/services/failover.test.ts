@@ -1,6 +1,5 @@
 /** From the first boot to the loss of a node: the start order, and no failover before the node is confirmed off. */
 import { describe, expect, test } from 'vitest';
-import { createWorld } from '#src/sim/world.ts';
 import {
   confirmDown,
   eventsOf,
@@ -11,6 +10,7 @@ import {
   simulation,
   statusOf,
 } from '#test/cluster/support/cluster.ts';
+import { createWorld } from '#test/simulator/world.ts';
 
 const TWO = { nodes: 2, services: [{ name: 'a', priority: 1 }, { name: 'b' }, { name: 'c', priority: 9 }] };
 

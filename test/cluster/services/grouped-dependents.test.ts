@@ -1,9 +1,9 @@
 /** A dependent moves the dependency in its keep_together group only when that can help, and without a restart. */
 import { expect, test } from 'vitest';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, prefers, runningCluster } from '#test/cluster/support/cluster.ts';
 import { guest, places } from '#test/cluster/support/guests.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 type Service = ClusterPlan['services'][number];
 

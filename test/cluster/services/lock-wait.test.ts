@@ -1,8 +1,6 @@
 /** A start that fails on an image lock, which the file server may still keep for a fenced node. */
 import { expect, test } from 'vitest';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
-import type { World } from '#src/sim/world-type.ts';
 import {
   asked,
   eventsOf,
@@ -12,6 +10,8 @@ import {
   serviceOn,
   statusOf,
 } from '#test/cluster/support/cluster.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const WEB = 'service:web';
 const domains = [{ ...prefers('first', 1, 2, 3), nofailback: true }];

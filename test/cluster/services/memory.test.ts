@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 import type { ServiceVerb } from '#src/api/types/commands.ts';
 import { waitsOf } from '#src/conditions/legacy.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
-import { createWorld } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, prefers, statusOf } from '#test/cluster/support/cluster.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import { createWorld } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 type Service = ClusterPlan['services'][number];
 

@@ -2,7 +2,6 @@
 import { describe, expect, test } from 'vitest';
 import type { CommandResult, ServiceVerb } from '#src/api/types/commands.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
-import type { World } from '#src/sim/world-type.ts';
 import {
   asked,
   eventsOf,
@@ -11,6 +10,7 @@ import {
   serviceOn,
   statusOf,
 } from '#test/cluster/support/cluster.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const GUEST = { ...RESOURCE_DEFAULTS, type: 'simguest', name: 'guest', id: 'simguest:guest' };
 const guest = { name: 'guest', domain: 'first', resources: [GUEST] };

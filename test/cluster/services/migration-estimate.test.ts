@@ -5,10 +5,10 @@ import { estimateMigrations } from '#src/cluster/services/migration-estimate.ts'
 import { estimateText } from '#src/conditions/estimate-text.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import { createLinkBudget } from '#src/preflight/guests/link-budget.ts';
-import { createWorld } from '#src/sim/world.ts';
 import { rebootPlanText } from '#src/views/plans.ts';
 import { asked, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { guest, guestOnDrbd, waitsOn } from '#test/cluster/support/guests.ts';
+import { createWorld } from '#test/simulator/world.ts';
 
 const ASSUMED = "; the link's speed is unknown, so 1 Gbit/s is assumed";
 

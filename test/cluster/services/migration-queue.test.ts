@@ -1,10 +1,10 @@
 /** Guests take turns to migrate, and no limit ends a drain while they do. */
 import { afterEach, expect, test, vi } from 'vitest';
 import type { RestrictCommand } from '#src/api/types/commands.ts';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, prefers, runningCluster, serviceOn, statusOf } from '#test/cluster/support/cluster.ts';
 import { expectNoRestart, guest, places, powerLosses } from '#test/cluster/support/guests.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const MINUTE = 60_000;
 const NAMES = ['a', 'b', 'c', 'd', 'e'];

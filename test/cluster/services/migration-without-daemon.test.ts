@@ -1,10 +1,10 @@
 /** A migration never leaves a guest paused, whichever daemon is lost at whichever step. */
 import { expect, test } from 'vitest';
-import type { World } from '#src/sim/world-type.ts';
 import { isWhole } from '#test/cluster/support/cluster.ts';
 import { powerLosses, waitsOn } from '#test/cluster/support/guests.ts';
 import { RECOMMENDED } from '#test/simulator/pair/config.ts';
 import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const ID = 'service:guest1';
 const LOSS_MS = 30_000;

@@ -2,7 +2,6 @@
 import { describe, expect, test } from 'vitest';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
-import type { World } from '#src/sim/world-type.ts';
 import {
   asked,
   prefers,
@@ -11,6 +10,7 @@ import {
   simulation,
   statusOf,
 } from '#test/cluster/support/cluster.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const WEB = 'service:web';
 

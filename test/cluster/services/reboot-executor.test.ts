@@ -3,9 +3,9 @@ import { describe, expect, test } from 'vitest';
 import type { DirectiveRecord, Reboot } from '#src/cluster/ledger/directive-records.ts';
 import { createRebootExecutor, type RebootExecutorDeps } from '#src/cluster/operations/reboot/executor.ts';
 import type { Ledger, View } from '#src/membership/types.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { incarnation, ledgerOf, record, view } from '#test/membership/support/samples.ts';
 import { entry } from '#test/resources/service-samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const SELF = { id: 2, incarnation: incarnation(2) };
 const HERE = view(5, 1, 1, 2);

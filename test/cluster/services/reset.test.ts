@@ -6,9 +6,9 @@ import { createRebootCoordinator } from '#src/cluster/operations/reboot/coordina
 import { createDrain, type DrainDeps } from '#src/cluster/services/drain.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { incarnation, view } from '#test/membership/support/samples.ts';
 import { entry, NOW } from '#test/resources/service-samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const HERE = view(5, 1, 1, 2, 3);
 

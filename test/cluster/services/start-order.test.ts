@@ -1,7 +1,7 @@
 /** Important services start first after a failover, even if their commands reach the node last. */
 import { expect, test } from 'vitest';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import { prefers, runningCluster, serviceOn } from '#test/cluster/support/cluster.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
 
 const OTHERS = ['a', 'b', 'c', 'd', 'e'].map((name) => ({ name }));
 

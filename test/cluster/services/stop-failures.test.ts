@@ -1,8 +1,6 @@
 /** `on_stop_failure="fence"` drains and fences the owner of a failed service, unless that would do harm. */
 import { expect, test } from 'vitest';
 import type { RestrictCommand } from '#src/api/types/commands.ts';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
-import type { World } from '#src/sim/world-type.ts';
 import {
   asked,
   isWhole,
@@ -12,6 +10,8 @@ import {
   statusOf,
 } from '#test/cluster/support/cluster.ts';
 import { guest, guestOnDrbd, places, waitsOn } from '#test/cluster/support/guests.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const WEB = { name: 'web', onStopFailure: 'fence' } as const;
 const PINNED = { name: 'pinned', domain: 'only' };

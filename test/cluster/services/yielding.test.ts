@@ -1,11 +1,11 @@
 /** A service with `yields_to` gives up its node only when that is needed, and every view explains it. */
 import { expect, test } from 'vitest';
 import type { ServiceVerb } from '#src/api/types/commands.ts';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
-import { createWorld } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { guest, places, waitsOn } from '#test/cluster/support/guests.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import { createWorld } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 type Service = ClusterPlan['services'][number];
 

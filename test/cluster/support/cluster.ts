@@ -4,9 +4,9 @@ import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { CoreState } from '#src/cluster/reporter/view.ts';
 import { stateShown } from '#src/resources/rules/stored-entry.ts';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
-import { createWorld } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import { createWorld } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 /** All hosts on, one view of all of them, every service running. */
 export async function runningCluster(plan: ClusterPlan, seed = 1): Promise<World> {
@@ -17,7 +17,7 @@ export async function runningCluster(plan: ClusterPlan, seed = 1): Promise<World
 }
 
 /** Whether every node is a member of one view and every enabled service is reported as started. */
-export function isWhole(world: World): boolean {
+export function isWhole(world: Pick<World, 'hosts'>): boolean {
   // Tests call this twenty times per simulated second, and building a status costs more than simulating that time.
   if (!world.hosts.every(({ daemon }) => daemon && mayBeWhole(daemon.core.state, world.hosts.length)))
     return false;
@@ -41,14 +41,18 @@ function isSettled({ state }: { readonly state: string }): boolean {
   return state === 'started' || state === 'disabled';
 }
 
-export function statusOf(world: World, node: number): StatusDocument {
+export function statusOf(world: Pick<World, 'host'>, node: number): StatusDocument {
   const status = world.host(node).daemon?.status();
   if (status === undefined) throw new Error(`node ${node} has no daemon now`);
   return status;
 }
 
 /** The status of a service on that node. */
-export function serviceOn(world: World, node: number, service: string): StatusDocument['services'][number] {
+export function serviceOn(
+  world: Pick<World, 'host'>,
+  node: number,
+  service: string,
+): StatusDocument['services'][number] {
   const found = statusOf(world, node).services.find(({ id }) => id === service);
   if (found === undefined) throw new Error(`there is no ${service}`);
   return found;
@@ -75,7 +79,11 @@ export function simulation(
 }
 
 /** Advances time until the command returns. */
-export async function asked<T>(world: World, command: Promise<T> | undefined, within = 120_000): Promise<T> {
+export async function asked<T>(
+  world: Pick<World, 'until'>,
+  command: Promise<T> | undefined,
+  within = 120_000,
+): Promise<T> {
   if (command === undefined) throw new Error('there is no daemon to ask');
   let result: { readonly value: T } | undefined;
   void command.then((value) => {

@@ -2,9 +2,9 @@
 import type { ConfigPushResult } from '#src/api/types/config-results.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import { serviceConfig } from '#src/sim/cluster-config.ts';
 import { configText } from '#src/sim/daemon-run.ts';
-import type { World } from '#src/sim/world-type.ts';
+import { serviceConfig } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { asked, statusOf } from './cluster.ts';
 
 /** A simulated resource. A change of the file may modify its `attributes`. */

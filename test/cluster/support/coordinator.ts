@@ -8,9 +8,9 @@ import {
 import { NO_TIMER } from '#src/cluster/quorum/bmc-timer.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { NOW } from '#test/resources/service-samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 import { view } from '../../membership/support/samples.ts';
 import { UNHINDERED } from './unhindered.ts';
 

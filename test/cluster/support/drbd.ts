@@ -4,10 +4,10 @@
  * `drbdsetup` and `drbdadm` in the format of DRBD 8.4.
  */
 import type { DrbdFencePeerResult } from '#src/api/types/commands.ts';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import type { Program } from '#src/sim/processes.ts';
-import { createWorld } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import { createWorld } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { isWhole } from './cluster.ts';
 
 export interface SimDrbd {

@@ -5,10 +5,10 @@
  */
 import { onTestFinished } from 'vitest';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import type { Program } from '#src/sim/processes.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { isWhole, prefers } from './cluster.ts';
 
 interface Copy {

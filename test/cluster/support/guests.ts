@@ -1,8 +1,8 @@
 /** Simulated clusters with guests, for tests of maintenance operations. */
 import { expect } from 'vitest';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
-import type { ClusterPlan } from '#src/sim/cluster-config.ts';
-import type { World } from '#src/sim/world-type.ts';
+import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { asked, runningCluster, statusOf } from './cluster.ts';
 
 type Service = ClusterPlan['services'][number];

@@ -1,7 +1,7 @@
 /** The default context of a merge: three nodes, no heartbeats from outside the view, and no requests. */
 import type { MergeContext } from '#src/cluster/ledger/merge-view.ts';
-import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { NOW } from '#test/resources/service-samples.ts';
+import { type ClusterPlan, clusterConfig } from '#test/simulator/cluster-config.ts';
 
 export function mergeContext(services: ClusterPlan['services'] = []): MergeContext {
   return {

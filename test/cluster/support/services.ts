@@ -5,11 +5,11 @@ import { createServiceController, type ServiceController } from '#src/cluster/se
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { createClock, createTimeline, type Timeline } from '#src/sim/clock.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import type { Operation } from '#src/wire/frame-types.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { ledgerOf } from '#test/membership/support/samples.ts';
 import { NOW } from '#test/resources/service-samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 import { UNHINDERED } from './unhindered.ts';
 
 export interface ServicesPlan {

@@ -1,6 +1,6 @@
 /** The state on the disk of a simulated host, as its daemon would read it at the next start. */
 import { type DurableState, decode } from '#src/membership/ledger-store.ts';
-import type { World } from '#src/sim/world-type.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 /** Throws if the disk has no readable state. */
 export function storedOn(world: World, node: number): DurableState {

@@ -1,10 +1,10 @@
 /** A notification about a problem includes the matching conditions of the status. */
 import { expect, test } from 'vitest';
 import type { Notification } from '#src/reporting/alerts/notifier.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import type { Program } from '#src/sim/processes.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
 import { isWhole } from '#test/cluster/support/cluster.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
 
 test('notifications about a lost node and its failed fence include the conditions and their remedies', async () => {
   const sent: Notification[] = [];

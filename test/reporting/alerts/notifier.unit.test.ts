@@ -15,11 +15,11 @@ import { createFiles } from '#src/host/files.ts';
 import { createWebhooks } from '#src/host/webhooks.ts';
 import type { Notification } from '#src/reporting/alerts/notifier.ts';
 import { createNotifier, type Notifier } from '#src/reporting/alerts/notifier.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
 import { eventsOf, isWhole } from '#test/cluster/support/cluster.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { blockUntil, until } from '#test/host/until.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
 
 interface Fixture {
   readonly directory: string;

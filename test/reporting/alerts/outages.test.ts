@@ -1,14 +1,14 @@
 /** Every outage is reported, however short it is and whatever else happens before its alert is delivered. */
 import { expect, onTestFinished, test } from 'vitest';
 import type { Alert } from '#src/reporting/alerts/alert.ts';
-import type { Action } from '#src/sim/action.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import type { SimulatedNode } from '#src/sim/node.ts';
 import type { Program } from '#src/sim/processes.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
 import { isWhole, prefers, statusOf } from '#test/cluster/support/cluster.ts';
 import { res } from '#test/cluster/support/configs.ts';
+import type { Action } from '#test/simulator/actions/action.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 import { AS_IN_THE_GUIDE } from '#test/simulator/pair/config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
 import { type AlertedPair, MINUTE, PROGRAM, startAlertedPair } from './alerted-pair.ts';
 
 const service = 'service:guest1';

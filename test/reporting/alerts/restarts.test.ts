@@ -2,12 +2,12 @@
 import { expect, test } from 'vitest';
 import type { Alert } from '#src/reporting/alerts/alert.ts';
 import type { Notification } from '#src/reporting/alerts/notifier.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import type { SimulatedNode } from '#src/sim/node.ts';
 import type { Program } from '#src/sim/processes.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
 import { asked, eventsOf, isWhole } from '#test/cluster/support/cluster.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 import { AS_IN_THE_GUIDE } from '#test/simulator/pair/config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
 import { type AlertedPair, MINUTE, PROGRAM, startAlertedPair } from './alerted-pair.ts';
 
 const XML = `${PROGRAM}<alert ping="http://switch.invalid/id" interval="10s"/>`;

@@ -2,12 +2,12 @@
 import { expect, test } from 'vitest';
 import type { Millis } from '#src/base/ports.ts';
 import type { Alert } from '#src/reporting/alerts/alert.ts';
-import type { Action } from '#src/sim/action.ts';
-import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { HTTP_PROGRAM } from '#src/sim/daemon-run.ts';
 import type { Program } from '#src/sim/processes.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
 import { isWhole } from '#test/cluster/support/cluster.ts';
+import type { Action } from '#test/simulator/actions/action.ts';
+import { type ClusterPlan, clusterConfig } from '#test/simulator/cluster-config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
 import { MINUTE } from './alerted-pair.ts';
 
 const BOOT_MS: Millis = 2_000;

@@ -3,10 +3,10 @@ import type { BackupReport } from '#src/api/types/backups.ts';
 import type { BackupTurn, CommandResult } from '#src/api/types/commands.ts';
 import type { GuestBackupStatus } from '#src/api/types/status.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { BACKUP_PROGRAM } from '#src/sim/backups.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { guest } from '#test/cluster/support/guests.ts';
+import { BACKUP_PROGRAM } from '#test/simulator/actions/backups.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 export const HOUR = 3_600_000;
 export const DAY = 24 * HOUR;

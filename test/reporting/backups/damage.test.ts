@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 import { outline } from '#src/conditions/catalog.ts';
 import { backupsStatus } from '#src/reporting/backups/status.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { backupsLine } from '#src/views/status/backups.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { backupOf, cluster, codesOf, command, DAY, later, poll, TARGET, warningsOf } from './commands.ts';
 
 function find(world: World, ids: readonly string[], isNewest: boolean, target = TARGET) {

@@ -6,14 +6,14 @@ import { heldComment } from '#src/config/edit/held-guests.ts';
 import { Agreement } from '#src/membership/agreement.ts';
 import { problemsOf } from '#src/reporting/alerts/problems.ts';
 import { statusMetrics } from '#src/reporting/metrics/status-metrics.ts';
-import { BACKUP_PROGRAM } from '#src/sim/backups.ts';
 import { configText } from '#src/sim/daemon-run.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { check, checkLine } from '#src/views/status/check.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { pageView } from '#src/views/web/page-view.ts';
 import { TONES } from '#src/views/web/tones.ts';
 import { asked, eventsOf, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+import { BACKUP_PROGRAM } from '#test/simulator/actions/backups.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import {
   backupOf,
   cluster,

@@ -1,11 +1,11 @@
 /** How status, why, the metrics and the web page show the backups of thirty guests. */
 import { beforeAll, expect, test } from 'vitest';
 import { statusMetrics } from '#src/reporting/metrics/status-metrics.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { pageView } from '#src/views/web/page-view.ts';
 import { TONES } from '#src/views/web/tones.ts';
 import { asked, statusOf } from '#test/cluster/support/cluster.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { cluster, command, HOUR, later, poll } from './commands.ts';
 
 const guests = Array.from({ length: 30 }, (_, index) => `g${index}`);

@@ -14,10 +14,10 @@ import { WAITS } from '#src/conditions/waits.ts';
 import { WARNINGS } from '#src/conditions/warnings.ts';
 import type { KeyProblem } from '#src/config/key-file.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
 import { check } from '#src/views/status/check.ts';
 import { asked, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
 
 const MINUTE = 60_000;
 

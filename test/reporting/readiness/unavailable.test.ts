@@ -1,8 +1,8 @@
 /** The commands that use the readiness, while its part fails or hangs. */
 import { afterEach, expect, test, vi } from 'vitest';
-import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
 import { expectNoRestart, guestOnEachNode, powerLosses, waitsOn } from '#test/cluster/support/guests.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const UNAVAILABLE = expect.stringContaining('the readiness check is unavailable on node');
 const FAULTS = { fails: () => Promise.reject(new Error('stopped')), hangs: () => new Promise(() => {}) };

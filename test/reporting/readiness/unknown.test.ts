@@ -3,12 +3,12 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { palette } from '#src/apps/cli/shared/terminal.ts';
 import { createFitnessWatch } from '#src/cluster/health/fitness-watch.ts';
 import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { check } from '#src/views/status/check.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { readinessOf } from '#src/views/web/readiness.ts';
 import { healthy, NOW, service } from '#test/api/sample-status.ts';
 import { ledgerOf, record, view } from '#test/membership/support/samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const STYLE = { width: 200, palette: palette() };
 

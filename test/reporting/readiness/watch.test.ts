@@ -3,15 +3,15 @@ import { expect, test } from 'vitest';
 import { palette } from '#src/apps/cli/shared/terminal.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import { statusMetrics } from '#src/reporting/metrics/status-metrics.ts';
-import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { readEvents } from '#src/sim/whatif/event-text.ts';
 import { simulate } from '#src/sim/whatif/simulate.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { clusterFindings } from '#src/views/doctor/cluster.ts';
 import { check, checkLine } from '#src/views/status/check.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { pageView } from '#src/views/web/page-view.ts';
 import { asked, eventsOf, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import { type ClusterPlan, clusterConfig } from '#test/simulator/cluster-config.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const WEB = [{ name: 'web' }];
 const text = (world: World, node = 1): string =>

@@ -1,6 +1,5 @@
 /** Flapping services and old failures: when and where the cluster retries, and what it reports. */
 import { expect, test } from 'vitest';
-import type { World } from '#src/sim/world-type.ts';
 import {
   asked,
   prefers,
@@ -10,6 +9,7 @@ import {
   statusOf,
 } from '#test/cluster/support/cluster.ts';
 import { guest } from '#test/cluster/support/guests.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const WEB = 'service:web';
 const PLAN = { nodes: 2, services: [{ name: 'web', domain: 'order' }], domains: [prefers('order', 1, 2)] };

@@ -8,8 +8,8 @@ import { powerOff } from '#src/fencing/attempt.ts';
 import { type AgentPorts, type Failed, failed } from '#src/fencing/drivers/driver.ts';
 import { createClock } from '#src/host/clock.ts';
 import { deviceWarnings } from '#src/reporting/status/fencing.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { device } from '#test/fencing/support/world.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const ADVICE = 'if the password is wrong';
 const attributes = { password_script: '/bin/cat /etc/picket/bmc.passwd' };

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import { serviceWaits } from '#src/reporting/status/service-waits.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { entry } from '#test/resources/service-samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const GUEST = { ...RESOURCE_DEFAULTS, type: 'vm', name: 'a', id: 'vm:a', attributes: {} };
 

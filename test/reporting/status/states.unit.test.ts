@@ -3,12 +3,12 @@ import { expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { palette } from '#src/apps/cli/shared/terminal.ts';
 import { statusMetrics } from '#src/reporting/metrics/status-metrics.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { clusterFindings } from '#src/views/doctor/cluster.ts';
 import { check } from '#src/views/status/check.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { pageView } from '#src/views/web/page-view.ts';
 import { runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const WEB = 'service:web';
 

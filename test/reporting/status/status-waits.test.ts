@@ -4,10 +4,10 @@ import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import { palette } from '#src/apps/cli/shared/terminal.ts';
 import type { FenceRecord } from '#src/cluster/ledger/records.ts';
 import { buildStatus, type StatusInput } from '#src/reporting/status/builder.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { ledgerOf, nodeEntry, record, view } from '#test/membership/support/samples.ts';
 import { entry, NOW, resource } from '#test/resources/service-samples.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const FENCE: FenceRecord = {
   node: 2,

@@ -2,11 +2,11 @@
 import { expect, test } from 'vitest';
 import { palette } from '#src/apps/cli/shared/terminal.ts';
 import { PART_NAMES } from '#src/cluster/reporter/contract.ts';
-import type { Action } from '#src/sim/action.ts';
-import type { World } from '#src/sim/world-type.ts';
 import { clusterFindings } from '#src/views/doctor/cluster.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import type { Action } from '#test/simulator/actions/action.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 async function pair(): Promise<World> {
   const world = await runningCluster({ nodes: 2, services: [{ name: 'a' }, { name: 'b' }] });

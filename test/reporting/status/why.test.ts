@@ -3,7 +3,6 @@ import { describe, expect, test } from 'vitest';
 import type { RestrictVerb, ServiceVerb } from '#src/api/types/commands.ts';
 import type { Why } from '#src/api/types/status.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
-import type { World } from '#src/sim/world-type.ts';
 import {
   asked,
   confirmDown,
@@ -13,6 +12,7 @@ import {
   serviceOn,
   statusOf,
 } from '#test/cluster/support/cluster.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const WEB = 'service:web';
 const PLAN = {

@@ -5,7 +5,6 @@ import { createCleaner } from '#src/config/secrets/cleaner.ts';
 import { toLedger } from '#src/membership/ledger.ts';
 import type { LedgerRecord } from '#src/membership/types.ts';
 import { MAX_LINKS, removals } from '#src/reporting/web/records.ts';
-import type { World } from '#src/sim/world-type.ts';
 import {
   asked,
   confirmDown,
@@ -14,6 +13,7 @@ import {
   runningCluster,
   statusOf,
 } from '#test/cluster/support/cluster.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 const HOUR = 3_600_000;
 const HASH = 'ab'.repeat(32);

@@ -5,7 +5,7 @@ import { step } from '#src/resources/rules/service-machine.ts';
 import { causeOf, newEntry } from '#src/resources/rules/service-record.ts';
 import { readEntry } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { serviceConfig } from '#src/sim/cluster-config.ts';
+import { serviceConfig } from '#test/simulator/cluster-config.ts';
 
 const BY = { now: 5_000, service: serviceConfig({ name: 'web' }) };
 /** A record from a version without these fields. */

@@ -11,8 +11,8 @@ import {
 } from '#src/resources/rules/dependents.ts';
 import { createServiceIndex, inStartOrder } from '#src/resources/rules/service-index.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { serviceConfig } from '#src/sim/cluster-config.ts';
 import { entry } from '#test/resources/service-samples.ts';
+import { serviceConfig } from '#test/simulator/cluster-config.ts';
 
 type Named = Partial<ServiceConfig> & { readonly name: string };
 

@@ -5,7 +5,7 @@ import { memoryShortage, type NodeMemory } from '#src/resources/rules/memory.ts'
 import { createServiceIndex } from '#src/resources/rules/service-index.ts';
 import { UNTOUCHED } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { serviceConfig } from '#src/sim/cluster-config.ts';
+import { serviceConfig } from '#test/simulator/cluster-config.ts';
 
 const MEMORY: NodeMemory = { capacityMiB: 1000, needs: { a: 600, b: 600, unknown: 0 } };
 const FLAPPING = { since: 0, count: 2, here: 2, total: 2, node: 1, last: 0, next: 0, why: '' };

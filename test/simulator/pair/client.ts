@@ -1,6 +1,6 @@
 /** A client on the switch that keeps writing to every guest. It observes the world, and never asks Picket. */
 import type { Millis } from '#src/base/ports.ts';
-import type { World } from '#src/sim/world-type.ts';
+import type { World } from '#test/simulator/world-type.ts';
 
 /** What has happened to a guest since the client connected. */
 export interface Observed {

@@ -1,7 +1,7 @@
 /** The routine operations on the reference pair. Each must complete, and the client must not notice it. */
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
-import type { Action } from '#src/sim/action.ts';
+import type { Action } from '#test/simulator/actions/action.ts';
 import { NODES } from './config.ts';
 import { MAX_BOOT_MS, type Pair } from './pair.ts';
 import { type Trial, UNAFFECTED } from './trial.ts';

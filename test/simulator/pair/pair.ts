@@ -1,9 +1,10 @@
 /** The reference pair: two hosts on one switch, with a direct cable for DRBD, guests on both hosts, and a client. */
 import type { Millis } from '#src/base/ports.ts';
-import { Violation } from '#src/sim/rules/invariants.ts';
-import { createWorldFrom, type MorePrograms } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
+import { Violation } from '#src/sim/invariants.ts';
+import type { MorePrograms } from '#src/sim/world.ts';
 import { readSimulationConfig } from '#test/simulator/scenario/config.ts';
+import { createWorldFrom } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { type Client, connectClient } from './client.ts';
 import { GUEST_MIB, pairXml, type Wiring } from './config.ts';
 import { createSwitch, type Switch } from './switch.ts';

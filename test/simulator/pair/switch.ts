@@ -1,5 +1,5 @@
 /** The switch of the reference pair, which connects the hosts, their BMCs, the router, the witness and the client. */
-import type { World } from '#src/sim/world-type.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { LAN } from './config.ts';
 
 export type Port = `host${number}` | `bmc${number}` | 'router' | 'witness';

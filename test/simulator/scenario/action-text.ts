@@ -1,6 +1,10 @@
 /** Reads and writes actions as lines of a scenario: `cut node1 -> node2 on sn`. */
-import type { Action, DeviceMode, DiskMode, KeyFile, Manner } from '#src/sim/action.ts';
+
+import type { DiskMode } from '#src/sim/disk.ts';
+import type { Manner } from '#src/sim/guests.ts';
 import { ERRNOS, type InterfaceMode } from '#src/sim/interfaces.ts';
+import type { KeyFile } from '#src/sim/key-files.ts';
+import type { Action, DeviceMode } from '#test/simulator/actions/action.ts';
 import {
   choice,
   count,

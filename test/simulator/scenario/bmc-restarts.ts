@@ -3,8 +3,8 @@
  * node, because a restart stalls a daemon that feeds the BMC timer and takes down a shared network port.
  */
 import type { Millis } from '#src/base/ports.ts';
-import type { Action, Planned } from '#src/sim/action.ts';
 import { createDice } from '#src/sim/random.ts';
+import type { Action, Planned } from '#test/simulator/actions/action.ts';
 import type { RandomCluster } from './cluster.ts';
 import { pair, soon } from './faults.ts';
 import { hasFeature } from './features.ts';

@@ -2,8 +2,9 @@
  * Combinations of faults that are dangerous together. Each has caused a failure in a cluster manager of this kind, or
  * would do so without one of Picket's rules. The timing is randomized.
  */
-import type { Action } from '#src/sim/action.ts';
+
 import type { Dice } from '#src/sim/random.ts';
+import type { Action } from '#test/simulator/actions/action.ts';
 import type { RandomCluster } from './cluster.ts';
 import { halves, type Invent, type Later, later, now, orders, pair, soon } from './faults.ts';
 

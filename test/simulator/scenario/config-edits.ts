@@ -1,7 +1,7 @@
 /** Adds changes of cluster.xml, which restart one daemon after the other, to some random scenarios. */
 import type { Millis } from '#src/base/ports.ts';
-import type { Planned } from '#src/sim/action.ts';
 import { createDice } from '#src/sim/random.ts';
+import type { Planned } from '#test/simulator/actions/action.ts';
 import type { RandomCluster } from './cluster.ts';
 import { hasFeature } from './features.ts';
 

@@ -1,7 +1,7 @@
 /** Makes BMCs ignore or reject the power-on after a fence in some random scenarios, using a separate generator. */
 import type { Millis } from '#src/base/ports.ts';
-import type { Planned } from '#src/sim/action.ts';
 import { createDice } from '#src/sim/random.ts';
+import type { Planned } from '#test/simulator/actions/action.ts';
 import type { RandomCluster } from './cluster.ts';
 import { hasFeature } from './features.ts';
 

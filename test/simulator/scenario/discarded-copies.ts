@@ -4,8 +4,8 @@
  * hit the resulting split brain.
  */
 import type { Millis } from '#src/base/ports.ts';
-import type { Action, Planned, Simulation } from '#src/sim/action.ts';
 import { createDice } from '#src/sim/random.ts';
+import type { Action, Planned, Simulation } from '#test/simulator/actions/action.ts';
 import { hasFeature } from './features.ts';
 
 const SALT = 0xd15c;

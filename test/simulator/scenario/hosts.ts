@@ -4,10 +4,10 @@
  * actions unchanged.
  */
 import type { Millis } from '#src/base/ports.ts';
-import type { Action, Planned } from '#src/sim/action.ts';
 import { ERRNOS, type SocketCall } from '#src/sim/interfaces.ts';
 import { WHOLE_MTU } from '#src/sim/network.ts';
 import { createDice, type Dice } from '#src/sim/random.ts';
+import type { Action, Planned } from '#test/simulator/actions/action.ts';
 import type { RandomCluster } from './cluster.ts';
 import { type Invent, type Later, later, now, soon } from './faults.ts';
 import { hasFeature } from './features.ts';

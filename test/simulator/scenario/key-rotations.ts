@@ -1,7 +1,7 @@
 /** Adds `picket key rotate` to some random scenarios. Faults interrupt many rotations, and the next command resumes them. */
 import type { Millis } from '#src/base/ports.ts';
-import type { Planned } from '#src/sim/action.ts';
 import { createDice } from '#src/sim/random.ts';
+import type { Planned } from '#test/simulator/actions/action.ts';
 import type { RandomCluster } from './cluster.ts';
 import { hasFeature } from './features.ts';
 

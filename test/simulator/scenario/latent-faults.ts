@@ -1,7 +1,8 @@
 /** Generates clusters and latent faults, which cause no outage until a node fails. See readiness-check.ts. */
-import type { Action } from '#src/sim/action.ts';
+
 import type { Dice } from '#src/sim/random.ts';
-import type { World } from '#src/sim/world-type.ts';
+import type { Action } from '#test/simulator/actions/action.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { randomCluster } from './cluster.ts';
 import { withGuests } from './guests.ts';
 import { withStorage } from './storage.ts';

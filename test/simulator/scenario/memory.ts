@@ -1,6 +1,7 @@
 /** Enforces memory in some random scenarios with guests. The hosts differ, and not every guest fits on every host. */
-import type { Simulation } from '#src/sim/action.ts';
+
 import { createDice } from '#src/sim/random.ts';
+import type { Simulation } from '#test/simulator/actions/action.ts';
 import { hasFeature } from './features.ts';
 
 const SALT = 0x3e30;

@@ -1,6 +1,7 @@
 /** Makes the witness of most two-node scenarios optional, and adds the outages of the witness that this needs. */
-import type { Planned } from '#src/sim/action.ts';
+
 import { createDice } from '#src/sim/random.ts';
+import type { Planned } from '#test/simulator/actions/action.ts';
 import type { RandomCluster } from './cluster.ts';
 import { hasFeature } from './features.ts';
 

@@ -4,8 +4,8 @@
  * A separate random generator leaves the seed's other actions unchanged.
  */
 import type { Millis } from '#src/base/ports.ts';
-import type { Planned } from '#src/sim/action.ts';
 import { createDice } from '#src/sim/random.ts';
+import type { Planned } from '#test/simulator/actions/action.ts';
 import type { RandomCluster } from './cluster.ts';
 import { type Invent, later, now, pair, soon } from './faults.ts';
 import { hasFeature } from './features.ts';

@@ -3,8 +3,8 @@
  * at the end, and the cluster must then recover automatically.
  */
 import type { Millis } from '#src/base/ports.ts';
-import type { Planned, Simulation } from '#src/sim/action.ts';
 import { createDice, type Dice } from '#src/sim/random.ts';
+import type { Planned, Simulation } from '#test/simulator/actions/action.ts';
 import { advised } from './advice.ts';
 import { bmcRestarts } from './bmc-restarts.ts';
 import { type RandomCluster, randomCluster } from './cluster.ts';

@@ -2,12 +2,12 @@
 import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { type DurableState, decode } from '#src/membership/ledger-store.ts';
-import type { Simulation } from '#src/sim/action.ts';
 import { LEDGER } from '#src/sim/daemon-run.ts';
 import type { Disk } from '#src/sim/disk.ts';
-import { Violation } from '#src/sim/rules/invariants.ts';
-import { createWorldFrom, type WorldOptions } from '#src/sim/world.ts';
-import type { World } from '#src/sim/world-type.ts';
+import { Violation } from '#src/sim/invariants.ts';
+import type { Simulation } from '#test/simulator/actions/action.ts';
+import { createWorldFrom, type WorldOptions } from '#test/simulator/world.ts';
+import type { World } from '#test/simulator/world-type.ts';
 import { judge, type Witnessed, writeCheck } from './checks.ts';
 import { readScenarioConfig } from './config.ts';
 import { namesOf } from './forms.ts';

@@ -3,7 +3,7 @@
  * same rule.
  */
 import type { Millis } from '#src/base/ports.ts';
-import type { Action, Planned, Simulation } from '#src/sim/action.ts';
+import type { Action, Planned, Simulation } from '#test/simulator/actions/action.ts';
 import { readScenarioConfig } from './config.ts';
 
 export interface ShrinkOptions {

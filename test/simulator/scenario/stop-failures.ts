@@ -1,6 +1,7 @@
 /** Adds `on_stop_failure="fence"` and a failing stop to some random scenarios. */
-import type { Planned, Simulation } from '#src/sim/action.ts';
+
 import { createDice } from '#src/sim/random.ts';
+import type { Planned, Simulation } from '#test/simulator/actions/action.ts';
 import { hasFeature } from './features.ts';
 
 const SALT = 0x57f0;

@@ -3,8 +3,8 @@
  * dual-primary DRBD device.
  */
 import type { Millis } from '#src/base/ports.ts';
-import type { Planned } from '#src/sim/action.ts';
 import { createDice } from '#src/sim/random.ts';
+import type { Planned } from '#test/simulator/actions/action.ts';
 import type { RandomCluster } from './cluster.ts';
 import { hasFeature } from './features.ts';
 

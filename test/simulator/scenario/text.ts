@@ -5,7 +5,7 @@
 import { formatDuration, parseDuration } from '#src/base/duration.ts';
 import { errorMessage, type Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Action, Simulation } from '#src/sim/action.ts';
+import type { Action, Simulation } from '#test/simulator/actions/action.ts';
 import { readAction, writeAction } from './action-text.ts';
 import { type Check, readCheck, writeCheck } from './checks.ts';
 import { readScenarioConfig } from './config.ts';

@@ -2,8 +2,9 @@
  * Adds watchdogs, mostly as the only fence method, to some random scenarios. A separate random generator leaves
  * the other scenarios unchanged.
  */
-import type { Planned } from '#src/sim/action.ts';
+
 import { createDice, type Dice } from '#src/sim/random.ts';
+import type { Planned } from '#test/simulator/actions/action.ts';
 import type { RandomCluster } from './cluster.ts';
 import { hasFeature } from './features.ts';
 

@@ -1,6 +1,7 @@
 /** Makes one service yield to another in some random scenarios. */
-import type { Simulation } from '#src/sim/action.ts';
+
 import { createDice } from '#src/sim/random.ts';
+import type { Simulation } from '#test/simulator/actions/action.ts';
 import { hasFeature } from './features.ts';
 
 const SALT = 0x71e1d;

@@ -5,9 +5,9 @@ import { createDeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { driverOf } from '#src/fencing/drivers/select.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { smallBmc } from '#test/fencing/support/small-bmc.ts';
 import { method, realPorts } from '#test/fencing/support/world.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 test.each(['password', 'timeout'])('a late failure with the previous %s is ignored', async (setting) => {
   const corrected = (await smallBmc()).ipmi();

@@ -7,12 +7,12 @@ import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { AgentAction } from '#src/fencing/drivers/driver.ts';
 import { readBmcWatchdog } from '#src/fencing/drivers/ipmi/index.ts';
 import { keepSessions } from '#src/fencing/drivers/ipmi/obtain.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { BMC_PASSWORD } from '#test/fencing/support/bmc.ts';
 import { smallBmc } from '#test/fencing/support/small-bmc.ts';
 import { createTap, only } from '#test/fencing/support/tap.ts';
 import { method, request, watchFence } from '#test/fencing/support/world.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const [READING, ORDER] = ['0 0x01', '0 0x02'];
 const KEPT = 20_000;

@@ -11,7 +11,6 @@ import type { ClusterConfig, FenceDevice } from '#src/config/model.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { outagesOf } from '#src/fencing/agents/outages.ts';
 import { driverOf } from '#src/fencing/drivers/select.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { CONTROLLER_PASSWORD, CONTROLLER_USER } from '#test/fencing/support/management.ts';
 import type { Quirks } from '#test/fencing/support/redfish/quirks.ts';
 import { startRedfish } from '#test/fencing/support/redfish.ts';
@@ -19,6 +18,7 @@ import { SERVER, sensorRecord } from '#test/fencing/support/sdr.ts';
 import { smallBmc } from '#test/fencing/support/small-bmc.ts';
 import { method, realPorts } from '#test/fencing/support/world.ts';
 import { type ManualClock, manualClock } from '#test/host/manual-clock.ts';
+import { clusterConfig } from '#test/simulator/cluster-config.ts';
 import { TLS } from './fixture.ts';
 
 const MINUTE = 60_000;

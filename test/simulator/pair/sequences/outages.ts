@@ -1,6 +1,6 @@
 /** Determines from the simulated world whether a guest may stay down without an operator (L1). */
 import type { Device } from '#src/sim/drbd-device.ts';
-import { canStore, isManaged, works } from '#src/sim/rules/pair-history.ts';
+import { canStore, isManaged, works } from '#test/simulator/rules/pair-history.ts';
 import { NODES } from '../config.ts';
 import type { Site } from './events.ts';
 

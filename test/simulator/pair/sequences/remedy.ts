@@ -3,7 +3,7 @@ import type { Millis } from '#src/base/ports.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
-import { canStore, isManaged, works } from '#src/sim/rules/pair-history.ts';
+import { canStore, isManaged, works } from '#test/simulator/rules/pair-history.ts';
 import { EVENTS, type Site } from './events.ts';
 import { hasFenceDevice, type Outage } from './outages.ts';
 
