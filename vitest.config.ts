@@ -3,9 +3,9 @@ import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { filesOf, type Suite } from './test/runner/suites.ts';
 
-/** vitest starts the largest files first. These are small but take minutes, so they would run alone at the end. */
+/** vitest starts the largest files first. These are small but slow (see the SLOW lines of a run), so they would run alone at the end. */
 const LONG =
-  /(fencing\/duel|migration\/commands|drbd\/(interrupted-)?migration|integration\/(guests\/start-guard|backup\/restore)|sim\/(scenarios|seeds))\./;
+  /(backup\/(restore|schedule)|drbd\/discarded-copy|guests\/second-copy|daemon\/(reporting-faults|watchdog)|sim\/(scenarios|seeds|sequences))\./;
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {

@@ -55,8 +55,8 @@ async function inject(cluster: TestCluster, n1: Daemon, part: PartName, bug: str
     .msg;
 }
 
-/** The detection of a loop or a leak takes seconds, and restarts the process. The sample includes the status part. */
-const SOME_PARTS = sample(PART_NAMES, 7, PART_NAMES.indexOf('status'));
+/** The detection of a loop or a leak takes seconds of CPU time, and restarts the process, so CI tries only the status part. */
+const SOME_PARTS = sample(PART_NAMES, PART_NAMES.length, PART_NAMES.indexOf('status'));
 
 test.each([
   ['exception', 'TypeError: planted', PART_NAMES],

@@ -1,4 +1,5 @@
 /** Runs before each test file: seeds all property tests, and gives the reporter what it needs to decide on a rerun (rerun.ts). */
+import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { afterAll, beforeEach, expect } from 'vitest';
 import { finishAudits, hasMissedDeadline, missedDeadline } from './deadline.ts';
@@ -21,9 +22,26 @@ function markingTimeouts<T extends object>(matchers: T): T {
   });
 }
 
+/** Pauses after a slow check, as `until` does. A check that starts a program would otherwise occupy a CPU for the whole wait. */
+function paced<Options>(check: (options: Options) => unknown, interval = 0): typeof check {
+  let pause = 0;
+  return async (options) => {
+    if (pause > interval) await sleep(pause - interval);
+    const begun = performance.now();
+    try {
+      return await check(options);
+    } finally {
+      pause = Math.min(2 * (performance.now() - begun), 1_000);
+    }
+  };
+}
+
+let hasRealCluster = false;
+
 // Test files that share a worker also share `expect`, so each file restores it.
 const { poll } = expect;
-expect.poll = (...args) => markingTimeouts(poll(...args));
+expect.poll = (check, options) =>
+  markingTimeouts(poll(hasRealCluster ? (paced(check, options?.interval) as typeof check) : check, options));
 afterAll(() => {
   expect.poll = poll;
 });
@@ -31,6 +49,7 @@ afterAll(() => {
 beforeEach(({ signal, skip, task }) => {
   // The other projects compute in simulated time, where a timeout indicates a hang.
   if (!['loopback', 'programs', 'clusters'].includes(task.file.projectName ?? '')) return;
+  hasRealCluster = task.file.projectName === 'clusters';
   // An interrupted test leaves a shared cluster in an unknown state, and the resulting failures would prevent the rerun.
   skip(hasMissedDeadline(task.file), 'an earlier test of this file missed a deadline');
   // On a timeout, vitest aborts the signal with the error that fails the test.

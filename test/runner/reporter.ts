@@ -4,6 +4,7 @@
  */
 import type { Reporter, TestCase, TestModule } from 'vitest/node';
 import { againLines } from './rerun.ts';
+import { slowest, slowLine } from './slowest.ts';
 
 function skipLine(test: TestCase): string {
   const result = test.result();
@@ -31,7 +32,8 @@ export default class CountReporter implements Reporter {
     // The tests of a file are usually skipped for the same reason, so the first one is enough.
     const skipped = modules.flatMap((module) => [...module.children.allTests('skipped')].slice(0, 1));
     if (count.passed === 0) process.exitCode = 1;
-    const lines = [...skipped.map(skipLine), ...modules.flatMap(againLines), line, ''];
+    const slow = modules.flatMap((module) => slowLine(module.relativeModuleId, module.diagnostic().duration));
+    const lines = [...slowest(slow), ...skipped.map(skipLine), ...modules.flatMap(againLines), line, ''];
     // The count must follow the output of all other reporters.
     process.once('exit', () => process.stdout.write(lines.join('\n')));
   }

@@ -12,6 +12,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { obtainComponents } from './components.ts';
 import { canRunOffline, OFFLINE } from './offline.ts';
 import { type Again, readAgain } from './rerun.ts';
+import { SLOW_LINE, slowest } from './slowest.ts';
 
 const WHEN_IDLE = join(import.meta.dirname, 'when-idle.sh');
 const MINIMAL = join(import.meta.dirname, 'minimal.sh');
@@ -45,10 +46,12 @@ const env: NodeJS.ProcessEnv = {
   PATH: `${join(process.cwd(), 'node_modules/.bin')}:${process.env['PATH'] ?? ''}`,
 };
 
-/** Prints vitest's output without its final count, because one total is printed at the end. */
+/** Prints vitest's output without its slowest files and its count, because they are printed for all runs at the end. */
 function print(text: string): void {
   const lines = text.split(/(?<=\n)/);
-  process.stdout.write(lines.filter((line) => !COUNTS.test(line.trimEnd())).join(''));
+  process.stdout.write(
+    lines.filter((line) => ![COUNTS, SLOW_LINE].some((one) => one.test(line.trimEnd()))).join(''),
+  );
 }
 
 /** Resolves with the output when the command exits. With `show`, the output is also printed line by line. */
@@ -91,6 +94,7 @@ interface Counts {
   readonly again: readonly Again[];
   /** vitest's line for each failed test. They are repeated at the end, where a truncated log still has them. */
   readonly failures: readonly string[];
+  readonly slow: readonly string[];
 }
 
 function countsOf({ ok, output }: Result): Counts {
@@ -103,6 +107,7 @@ function countsOf({ ok, output }: Result): Counts {
     skipped: Number(counts?.[3] ?? 0),
     again: readAgain(output),
     failures: stripVTControlCharacters(output).match(/^ FAIL .*(\n.*Error.*)?/gm) ?? [],
+    slow: slowest(output.split('\n')),
   };
 }
 
@@ -114,6 +119,7 @@ function sum(runs: readonly Counts[]): Counts {
     skipped: total('skipped'),
     again: runs.flatMap(({ again }) => again),
     failures: runs.flatMap(({ failures }) => failures),
+    slow: slowest(runs.flatMap(({ slow }) => slow)),
   };
 }
 
@@ -132,7 +138,7 @@ async function runQuick(): Promise<Counts> {
   // An ordinary user runs these tests on the machine's network, so even an attempt to use it fails (each-file.ts).
   if (isOffline) env['PICKET_LOOPBACK_ONLY'] = '1';
   const tests = await vitest('--project', 'unit', '--project', 'loopback');
-  return sum([{ passed: 0, failed: failures.length, skipped: 0, again: [], failures }, tests]);
+  return sum([{ passed: 0, failed: failures.length, skipped: 0, again: [], failures, slow: [] }, tests]);
 }
 
 /** The tests with real components often wait, so the simulations run in the idle time. */
@@ -177,10 +183,10 @@ const isOffline = canRunOffline();
 const isMinimal = suite !== 'integration' && args.length === 0;
 const runSuite = suite === 'integration' ? runIntegration : runQuick;
 const first = await (args.length === 0 ? runSuite() : vitest(...args));
-const { passed, failed, skipped, again, failures } = await rerun(first);
+const { passed, failed, skipped, again, failures, slow } = await rerun(first);
 const isIncomplete = args.length === 0 && skipped > 0;
 process.exitCode = failed > 0 || isIncomplete ? 1 : 0;
-for (const line of failures) console.log(line);
+for (const line of [...slow, ...failures]) console.log(line);
 if (isIncomplete) console.log('FAILED because tests were skipped');
 console.log(`Reruns after a missed deadline: ${again.length}`);
 console.log(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`);

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { domainXml, readConsole } from '#test/lab/guest/guest.ts';
 import { initCluster } from '#test/lab/pair/namespace-hosts.ts';
 import type { SystemdHosts } from '#test/lab/systemd-hosts.ts';
+import { ifThorough } from '#test/runner/full-length.ts';
 import { missing } from '../backup/hosts.ts';
 import { createNasHosts, mountLines, NAS } from './nas-hosts.ts';
 
@@ -159,7 +160,7 @@ always('a disk that is attached to the running guest is in its definition until 
   expect(await shell('virsh domblklist web')).not.toContain('extra.raw');
 });
 
-always("the standby reports the guest's former name, and a secret without a value", async () => {
+ifThorough(always)("the standby reports the guest's former name, and a secret without a value", async () => {
   await shell('virsh domrename web former', 'n2');
   const twin = await failing('doctor web');
   expect(twin).toContain('former has the same UUID');
@@ -198,7 +199,7 @@ always('no command closes the only copy of a deleted image, and the advice saves
   await ticks();
 });
 
-always('setup commands succeed without a change, and report a differing option', async () => {
+ifThorough(always)('setup commands succeed without a change, and report a differing option', async () => {
   await shell('echo http://127.0.0.1:9/first >/root/first; echo http://127.0.0.1:9/second >/root/second');
   for (const command of [
     'disk create data --size 16M --if-needed',

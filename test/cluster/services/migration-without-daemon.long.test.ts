@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { isWhole } from '#test/cluster/support/cluster.ts';
 import { powerLosses, waitsOn } from '#test/cluster/support/guests.ts';
+import { sample } from '#test/runner/full-length.ts';
 import { RECOMMENDED } from '#test/simulator/pair/config.ts';
 import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
 import type { World } from '#test/simulator/world-type.ts';
@@ -64,19 +65,23 @@ const CASES = (Object.keys(LOSSES) as (keyof typeof LOSSES)[]).flatMap((loss) =>
   ([['source'], ['target'], ['source', 'target']] as const).map((sides) => ({ loss, sides })),
 );
 
-test.each(CASES)('the guest keeps running with $loss daemons on $sides', async ({ loss, sides }) => {
-  const { world } = await started();
-  const before = { starts: world.services.starts.length, losses: powerLosses(world) };
-  for (const step of Object.keys(STEPS) as Step[]) {
-    const nodes = await migrateUntil(world, step);
-    for (const side of sides) LOSSES[loss](world, nodes[side]);
-    expect(await longestPause(world, LOSS_MS), step).toBeLessThan(5_000);
-    if (loss === 'killed') for (const side of sides) world.apply({ kind: 'start-daemon', node: nodes[side] });
-    await world.run(5_000);
-    await world.until(`the recovery after "${step}"`, () => isWhole(world) && primaries(world) === 1);
-    expect({ starts: world.services.starts.length, losses: powerLosses(world) }, step).toEqual(before);
-  }
-});
+test.each(sample(CASES, 2))(
+  'the guest keeps running with $loss daemons on $sides',
+  async ({ loss, sides }) => {
+    const { world } = await started();
+    const before = { starts: world.services.starts.length, losses: powerLosses(world) };
+    for (const step of Object.keys(STEPS) as Step[]) {
+      const nodes = await migrateUntil(world, step);
+      for (const side of sides) LOSSES[loss](world, nodes[side]);
+      expect(await longestPause(world, LOSS_MS), step).toBeLessThan(5_000);
+      if (loss === 'killed')
+        for (const side of sides) world.apply({ kind: 'start-daemon', node: nodes[side] });
+      await world.run(5_000);
+      await world.until(`the recovery after "${step}"`, () => isWhole(world) && primaries(world) === 1);
+      expect({ starts: world.services.starts.length, losses: powerLosses(world) }, step).toEqual(before);
+    }
+  },
+);
 
 test('a long migration to a host without a daemon is aborted, and that host is not fenced', async () => {
   const { world } = await started();

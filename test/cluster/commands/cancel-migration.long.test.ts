@@ -4,6 +4,7 @@ import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts'
 import type { Manner } from '#src/sim/guests.ts';
 import { asked, prefers, runningCluster, serviceOn, statusOf } from '#test/cluster/support/cluster.ts';
 import { expectNoRestart, guest, guestOnDrbd, places, waitsOn } from '#test/cluster/support/guests.ts';
+import { sample } from '#test/runner/full-length.ts';
 import type { Action } from '#test/simulator/actions/action.ts';
 import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
 import type { World } from '#test/simulator/world-type.ts';
@@ -203,11 +204,15 @@ describe.each([
   });
 
   test.each<Action>(
-    [from, to].flatMap((node) => [
-      { kind: 'kill-daemon', node, restart: true },
-      { kind: 'power-off', node },
-      { kind: 'isolate', node },
-    ]),
+    sample<Action>(
+      [from, to].flatMap((node) => [
+        { kind: 'kill-daemon', node, restart: true },
+        { kind: 'power-off', node },
+        { kind: 'isolate', node },
+      ]),
+      2,
+      from,
+    ),
   )('that races with $kind of node $node ends with one copy and one Primary', async (fault) => {
     for (const [seed, delay] of [0, 10, 40, 3_000].entries()) {
       const world = await begin('slow', seed + 1);
