@@ -35,7 +35,7 @@ export interface MembershipDelegate
   votePromised?(): boolean;
   /** An operator has requested the peer's fence, so the first view need not wait for the peer. */
   isToBeFenced?(peer: NodeId): boolean;
-  /** Whether the active view has quorum, which a new view needs in order to record lost nodes. Default: true. */
+  /** Whether the active view was formed with quorum and still has it, so that a new one can record lost nodes. Default: true. */
   quorate?(): boolean;
   /** The daemon restarted so quickly that no peer can have continued without this node. See cluster/fencing/life-sign.ts. */
   resumes?(): boolean;

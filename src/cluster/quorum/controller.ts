@@ -130,7 +130,7 @@ export function quorumDelegate(
     viewStored: () => quorum().watchdog?.updateKeeper(),
     keeperGrantedAt: (peer) => quorum().keeperGrantedAt(peer),
     votePromised: () => quorum().votePromised(),
-    quorate: () => quorum().now().quorate,
+    quorate: () => quorum().mayAct(),
     feedsBmc: () => quorum().bmcTimer.feedsBmc(),
     votes: () => quorum().votes(),
     mayFenceAtStartUp: () => quorum().mayFenceAtStartUp(),
