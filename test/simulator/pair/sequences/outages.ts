@@ -13,7 +13,7 @@ export type Obstacle =
   | 'lone-start'
   | 'possible-waiver'
   | 'unmonitored-guest'
-  | 'pinned-guest'
+  | 'confined-guest'
   | 'standby'
   | 'unwritable-disk'
   | 'no-daemon';
@@ -64,7 +64,8 @@ function obstacleOn(site: Site, device: Device, node: number): Obstacle | undefi
       : site.lan.forwards(peer.id === 1 ? 'host1' : 'host2');
     if (isInUse && isHidden) return 'unmonitored-guest';
     // The only proof would be a fence that ends a working guest, which cannot run elsewhere.
-    if (needsFence && isHeard && site.world.bridges.reaches('service:pinned', peer.id)) return 'pinned-guest';
+    if ((needsFence || !canStore(peer)) && isHeard && hasConfinedGuest(site, peer.id))
+      return 'confined-guest';
     // A restarted daemon cannot rule out that the peer has connected to a running copy since it was fenced.
     const isUnobserved = stayedUp && !history.hasMetPeer(node);
     // A host whose daemon responds renews its lease.
@@ -78,6 +79,13 @@ function obstacleOn(site: Site, device: Device, node: number): Obstacle | undefi
   // DRBD 8.4 makes any copy UpToDate next to a diskless peer, so that state proves nothing after a boot.
   if (remote.dead && host(node).losses > 0) return 'unproven-copy';
   return isEvacuated(node) && disk === 'UpToDate' ? 'standby' : undefined;
+}
+
+function hasConfinedGuest({ world: { bridges, drbd } }: Site, node: number): boolean {
+  const confined = drbd.devices.filter((device) => drbd.side(device, 3 - node).disk === 'Outdated');
+  return ['service:pinned', ...confined.flatMap(({ services }) => services)].some((id) =>
+    bridges.reaches(id, node),
+  );
 }
 
 export function hasFenceDevice({ world, lan, active }: Site, target: number): boolean {
