@@ -1,7 +1,6 @@
 /** Remedies that several conditions and commands share. */
 
 import { type Advice, advise, alternatives } from './advise.ts';
-import { listed } from './format.ts';
 import { picket, startDaemon } from './picket.ts';
 import { run, type Step, whenRepaired } from './step.ts';
 import type { Ending } from './types.ts';
@@ -30,11 +29,6 @@ export function toRun(commands: Step | Advice): Ending {
 
 /** Follows an instruction that changes cluster.xml. */
 export const APPLY_CHANGE = 'using picket config edit';
-
-/** Precedes an instruction to enable fast_failover or `<bmc_timer>`, which an older version rejects. */
-export function upgradeFirst(nodes: readonly string[]): string {
-  return `first upgrade Picket on ${listed(nodes)}, because the version there does not start with this setting in cluster.xml`;
-}
 
 /** The remedy for a mistake in cluster.xml, such as a wrong address or path. */
 export function correctFile(about: 'the fence device' | 'the service'): Ending {

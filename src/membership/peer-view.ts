@@ -57,18 +57,6 @@ export interface LinkView {
   readonly claims?: readonly Echo[];
 }
 
-/** The names of the nodes whose last heartbeat showed that they lack the ability. */
-export function nodesWithout(
-  ability: Ability,
-  nodes: readonly { readonly id: NodeId; readonly name: string }[],
-  membership: { peer(id: NodeId): PeerView | undefined },
-): readonly string[] {
-  return nodes.flatMap(({ id, name }) => {
-    const peer = membership.peer(id);
-    return peer?.heartbeat === undefined || hasAbility(peer, ability) ? [] : [name];
-  });
-}
-
 export function hasAbility(peer: PeerView | undefined, ability: Ability): boolean {
   return peer?.heartbeat?.abilities?.includes(ability) === true;
 }

@@ -159,13 +159,3 @@ test('doctor shows the conversion only for a BMC timer that is the watchdog', ()
   expect(notes(CLUSTERS.watchdog, false)).toEqual([]);
   expect(notes(CLUSTERS.new, true)).toEqual([]);
 });
-
-test('doctor names the node to upgrade before <bmc_timer> is added', () => {
-  const input = { config: CLUSTERS.fast, ledger: new Map(), feedsBmc: () => false };
-  const [note] = failoverTimeNotes({
-    timing: { speedups: speedups(input, ['node2']) },
-  } as StatusDocument);
-  expect(note?.remedies).toEqual([
-    expect.stringMatching(/^first upgrade Picket on node2, .* Then add <bmc_timer/),
-  ]);
-});

@@ -2,7 +2,6 @@
 import type { DegradedStatus, StatusDocument } from '#src/api/types/status.ts';
 import { unknownReadiness } from '#src/cluster/reporter/summary.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { nodesWithout } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { migratableAmong } from '#src/resources/migratable.ts';
 import type { Degraded } from '#src/resources/node/local-types.ts';
@@ -105,7 +104,7 @@ function nodeStatus(context: PartContext): StatusDocument {
       return {
         ...timingStatus({ heartbeat: config.heartbeat, links, traffic, nodeName }),
         failover: expectedFailovers({ ...input, isAbsent, bmcResets: (id) => id === self && bmcResets }),
-        speedups: speedups(input, nodesWithout('bmc-timer', config.nodes, context)),
+        speedups: speedups(input),
       };
     },
     get readiness() {

@@ -11,11 +11,8 @@ import { type FailoverInput, failoverTime } from './failover-times.ts';
 /** A smaller gain is not worth a restart of the daemons. */
 const LEAST_GAIN_MS: Millis = 500;
 
-/**
- * Each estimate assumes that the settings before it in the list have been changed too. `withoutTimer` names the nodes
- * whose version of Picket rejects `<bmc_timer>`.
- */
-export function speedups(now: FailoverInput, withoutTimer: readonly string[] = []): readonly Speedup[] {
+/** Each estimate assumes that the settings before it in the list have been changed too. */
+export function speedups(now: FailoverInput): readonly Speedup[] {
   const { config } = now;
   const edit = (base: FailoverInput, changes: Partial<ClusterConfig>): FailoverInput => ({
     ...base,
@@ -35,12 +32,8 @@ export function speedups(now: FailoverInput, withoutTimer: readonly string[] = [
   );
   return [
     ...gain('built-in-agent', 'kernel-crash', external, now, fed),
-    ...gain('bmc-watchdog', 'kernel-crash', unfed, now, fed).map(afterUpgradeOf(withoutTimer)),
+    ...gain('bmc-watchdog', 'kernel-crash', unfed, now, fed),
   ];
-}
-
-function afterUpgradeOf(outdated: readonly string[]): (speedup: Speedup) => Speedup {
-  return (speedup) => (outdated.length === 0 ? speedup : { ...speedup, outdated });
 }
 
 function withBuiltInAgent(node: NodeConfig): NodeConfig {

@@ -3,7 +3,6 @@
 import type { Speedup } from '#src/api/types/fencing-status.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { listed } from '#src/conditions/format.ts';
-import { upgradeFirst } from '#src/conditions/remedies.ts';
 import { tenths } from '../status/timing.ts';
 import type { Note } from './finding.ts';
 
@@ -48,11 +47,11 @@ function speedupNotes({ timing }: StatusDocument): readonly Note[] {
     const advice = ADVICE[one.change]?.(listed(one.nodes));
     return advice === undefined ? [] : { ...one, ...advice };
   });
-  return all.map(({ cause, remedy, nodes, from, to, outdated }, index) => ({
+  return all.map(({ cause, remedy, nodes, from, to }, index) => ({
     area: 'fencing',
     nodes,
     text: `${cause}. With this${all.length > 1 ? ' and the other change' : ' change'}, a failover after a kernel crash would take ${tenths(to)} instead of ${tenths(from)}`,
-    remedies: [outdated === undefined ? remedy : `${upgradeFirst(outdated)}. Then ${remedy}`],
+    remedies: [remedy],
     // One procedure applies all of the changes.
     ...(index === all.length - 1 && { procedure: PROCEDURE }),
   }));

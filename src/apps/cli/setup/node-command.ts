@@ -9,7 +9,7 @@ import { commonRouter, heartbeatNetworks } from '#src/admin/setup/networks.ts';
 import { passwordFiles } from '#src/admin/setup/node-fencing.ts';
 import { fetchFiles, type HostFile, placeFiles } from '#src/admin/setup/place-files.ts';
 import { storeDestination } from '#src/admin/setup/ssh-destinations.ts';
-import { type ControlClient, TOO_OLD } from '#src/api/client.ts';
+import type { ControlClient } from '#src/api/client.ts';
 import type { ConfigApplyResult } from '#src/api/types/config-results.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { planLines } from '#src/apps/cli/rolling/apply-command.ts';
@@ -33,12 +33,7 @@ import { findNode, isSameHost } from '#src/config/node-names.ts';
 import { createFiles } from '#src/host/files.ts';
 import { compareTexts } from '#src/host/text-tools.ts';
 import { POOL_RECORD } from '#src/libvirt/host-paths.ts';
-import {
-  type CopyHolders,
-  droppedCopies,
-  REPLACE_HOST,
-  removalRefusal,
-} from '#src/preflight/drbd/stranded-copies.ts';
+import { droppedCopies, REPLACE_HOST, removalRefusal } from '#src/preflight/drbd/stranded-copies.ts';
 import { unchanged } from '../shared/if-needed.ts';
 import { awaitMembers } from './await-members.ts';
 import { applyBmcWatchdogs, planBmcWatchdogs } from './bmc-watchdogs.ts';
@@ -118,7 +113,8 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
       const all = shell === undefined ? hosts : [...hosts, { name, shell }];
       const status = await session.client?.status();
       const isUpgraded = status?.nodesToUpgrade === undefined;
-      edited = valid(addNode(text, config, node, await copiesToRecord(session, all), isUpgraded));
+      const holders = await Promise.all(all.map((host) => holdersOn(host.shell, config)));
+      edited = valid(addNode(text, config, node, holders.flat(), isUpgraded));
       secrets = passwordFiles([node]);
     }
     const grown = good(edited.text);
@@ -156,23 +152,6 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
       },
     });
   });
-}
-
-/** The result is empty if a host has a release that would reject the attribute `nodes`, which came with `--replaces`. */
-async function copiesToRecord(
-  { config, ports }: Session,
-  hosts: readonly DaemonHost[],
-): Promise<readonly CopyHolders[]> {
-  const holders = (await Promise.all(hosts.map(({ shell }) => holdersOn(shell, config)))).flat();
-  for (const { name, shell } of holders.length === 0 ? [] : hosts) {
-    const { stdout } = await shell.run(`${PATH_LINE}picket node rebuild --help 2>&1`, RESTART_WITHIN);
-    if (stdout.includes('--replaces')) continue;
-    ports.report(
-      `${name} has an older version of Picket, so the services are not limited to the nodes of their DRBD copies. After its upgrade, see: picket doctor`,
-    );
-    return [];
-  }
-  return holders;
 }
 
 function wiringLines({ heartbeat, replicationLink, nodes }: ClusterConfig, name: string): readonly string[] {
@@ -284,7 +263,6 @@ function inSession(
     };
     if (standing.client === undefined) return work(common);
     const code = await withOperation(client, { kind: 'node-change', command }, options, async (operation) => {
-      if (operation.fields.operation === undefined) throw new CliError(TOO_OLD);
       await operation.enter(true);
       // The new node receives the text directly, so it must include the secrets.
       const { stored = CLUSTER_FILE, file, version, digest } = await client.config.show();
@@ -354,11 +332,8 @@ async function applyChange(session: Session, change: NodeChange): Promise<number
     const { needsDaemon: name } = step;
     if (name === undefined || handled.has(name)) return step;
     handled.add(name);
-    // An existing node is named only if its release cannot perform this step itself.
-    const host = hosts.find((one) => one.name === name);
-    if (host === undefined) isStarted = true;
-    else await place(host, [file]);
-    await (host === undefined ? change.start?.() : runOnNode(host, 'picket restart-daemon'));
+    isStarted = true;
+    await change.start?.();
     return { ...step, state: 'progress' as const, message: `picketd on ${name} uses the new node list` };
   });
   if (result.state === 'done' && !isStarted) await change.start?.();
