@@ -322,7 +322,7 @@ export interface KeptLease {
   isOver(): boolean;
   /** Returns the same object until the settings change. */
   settings(): unknown;
-  /** Undefined if the daemon has revoked the lease or was downgraded, or if the host should have been reset already. */
+  /** Undefined if the daemon has revoked the lease, or if the host should have been reset already. */
   end(): Millis | undefined;
   /** Also postpones the reset in software, if one is scheduled. */
   extend(end: Millis, resetAt: Millis): void;

@@ -31,7 +31,7 @@ let released: readonly string[];
 
 /** The PIDs of each host's feeder and reset timer. The keeper is replaced when the last node has been upgraded. */
 const residents = (): Promise<string[]> =>
-  onBoth(lab, 'pgrep -ox picket-feeder || :; pgrep -ox picket-reset || :');
+  onBoth(lab, 'for name in feeder reset; do pgrep -ox --runstates=R,S,D picket-$name || :; done');
 
 /** Returns the guest's service. The storage commands would take several minutes, and upgrade.test.ts uses them. */
 async function createGuest(): Promise<string> {

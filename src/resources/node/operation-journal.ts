@@ -55,6 +55,7 @@ export function createJournal(deps: JournalDeps): OperationJournal {
       boot: bootId,
       allBegun,
       begun: [...begun],
+      // Without this field, 0.3.0 could remove the host's own address after a downgrade.
       unnoted: [],
       configs: Object.fromEntries(configs),
       operations: [...operations.values()],

@@ -11,7 +11,9 @@ test.skipIf(missing)(
   'the new keeper holds its lease with the grants of the peer, and then of its keeper',
   async () => {
     const { hosts, lab, upgrade } = await releasedPair({ hasLease: true });
-    const pidOf = async (title: string) => (await lab.exec('n1', ['pgrep', '-ox', title])).stdout;
+    // A daemon that has replaced its program does not reap the processes of its predecessor.
+    const pidOf = async (title: string) =>
+      (await lab.exec('n1', ['pgrep', '-ox', '--runstates=R,S,D', title])).stdout;
     const keeper = () => pidOf('picket-keeper');
     const others = () => Promise.all(['picket-feeder', 'picket-reset'].map(pidOf));
     await expect.poll(keeper, WITHIN).not.toBe('');
