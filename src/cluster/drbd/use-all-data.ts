@@ -132,6 +132,15 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     return hasWaited && mayFenceWithoutView(config());
   }
 
+  /** Whether only the witness's vote is missing. It stays with a silent peer for two deadtimes. */
+  function awaitsVote(): boolean {
+    const { decision } = membership().waiting;
+    const isStarting = decision.kind === 'start-up' && decision.decision.kind === 'wait-initdead';
+    return config().quorum.witness !== undefined && !isStarting && !needsWaiver() && !mayContinue();
+  }
+
+  const areDevicesUp = (): boolean => deps.known().every(({ replica }) => replica !== undefined);
+
   function notYet(): CommandResult {
     const { decision, since } = membership().waiting;
     const isStarting = membership().agreement.activeView === undefined && decision.kind === 'start-up';
@@ -249,7 +258,10 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
         `the copies on ${request.node} can be chosen only there; run the command on ${request.node}`,
       );
     // DRBD or the witness may not have detected yet that the operator has unplugged the peer.
-    if (request.confirmDown === true) await settle(() => unmanagedPeer() === undefined);
+    if (request.confirmDown === true) {
+      await settle(() => unmanagedPeer() === undefined);
+      if (awaitsVote()) await settle(() => needsWaiver() || (mayContinue() && areDevicesUp()));
+    }
     const running = unmanagedPeer();
     if (running !== undefined)
       return result('FAIL', `${whyRunning(running)}, so that host is running; see picket status`);
