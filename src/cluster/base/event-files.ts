@@ -2,6 +2,7 @@
  * The files that persist a node's events across daemon restarts: the current file PATH, the previous file PATH.1, and
  * PATH.failovers, which holds the failover events that were retained at the last rotation.
  */
+import * as v from 'valibot';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { type Clock, type Files, type Millis, pause } from '#src/base/ports.ts';
 import { KEPT } from './event-history.ts';
@@ -17,6 +18,13 @@ const SLICE = 32 * 1024;
 const NO_DELAY: Millis = 0;
 /** A larger sequence number indicates a corrupt file. Commands accept sequence numbers of up to 15 digits. */
 const HIGHEST_SEQUENCE = 1e15;
+
+const EVENT: v.GenericSchema = v.looseObject({
+  sequence: v.pipe(v.number(), v.integer(), v.gtValue(0), v.ltValue(HIGHEST_SEQUENCE)),
+  at: v.pipe(v.number(), v.finite()),
+  ...v.entriesFromList(['name', 'message'], v.string()),
+  ...v.entriesFromList(['node', 'service', 'failover'], v.optional(v.string())),
+});
 /** The start of every line. It cannot occur inside a string, where quotes are escaped. */
 const LINE_PREFIX = '{"sequence":';
 /** Among older events, only failover events and the missed heartbeats that preceded them are retained. */
@@ -90,24 +98,10 @@ function* linesFromEnd(bytes: Uint8Array = new Uint8Array()): Generator<string> 
 function parseEvent(line: string): ClusterEvent | undefined {
   try {
     const found: unknown = JSON.parse(line);
-    return isEvent(found) ? found : undefined;
+    return v.is(EVENT, found) ? (found as ClusterEvent) : undefined;
   } catch {
     // If a crash truncated a line, the next run appended its first event to that line.
     const whole = line.lastIndexOf(LINE_PREFIX);
     return whole > 0 ? parseEvent(line.slice(whole)) : undefined;
   }
-}
-
-function isEvent(value: unknown): value is ClusterEvent {
-  if (typeof value !== 'object' || value === null) return false;
-  const { sequence, at, name, message, node, service, failover } = value as Record<string, unknown>;
-  const isText = (field: unknown): boolean => typeof field === 'string';
-  return (
-    Number.isSafeInteger(sequence) &&
-    (sequence as number) > 0 &&
-    (sequence as number) < HIGHEST_SEQUENCE &&
-    Number.isFinite(at) &&
-    [name, message].every(isText) &&
-    [node, service, failover].every((field) => field === undefined || isText(field))
-  );
 }

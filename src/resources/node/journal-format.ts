@@ -1,5 +1,7 @@
 /** The format of operations.json in the run directory, and a parser that validates every field. */
+import * as v from 'valibot';
 import { errorMessage, type Millis, type ProcessId } from '#src/base/ports.ts';
+import { is } from '#src/wire/record-kind.ts';
 
 export interface NotedOperation {
   /** A unique id, which also marks every process that the operation starts. */
@@ -29,6 +31,27 @@ export interface Journal {
   readonly operations: readonly NotedOperation[];
 }
 
+const integer = v.pipe(v.number(), v.safeInteger());
+/** Rejects groups 0 and 1, because signaling them would reach this daemon or every process. */
+const GROUP = v.looseObject({ pid: v.pipe(integer, v.minValue(2)), startTicks: integer });
+const OPERATION = v.looseObject({
+  id: v.string(),
+  service: v.string(),
+  kind: v.picklist(['start', 'stop']),
+  config: v.optional(v.string()),
+  groups: v.array(GROUP),
+});
+const JOURNAL = v.looseObject({
+  version: v.literal(1),
+  boot: v.string(),
+  allBegun: v.boolean(),
+  begun: v.array(v.string()),
+  configs: v.optional(v.custom(is.map(is.text))),
+  unnoted: v.optional(v.array(v.string())),
+  operations: v.array(OPERATION),
+});
+const NEWER = v.looseObject({ version: v.pipe(v.number(), v.gtValue(1)) });
+
 /** Returns the journal, undefined if the file does not exist, or the reason why the file is unusable. */
 export function parseJournal(data: Uint8Array | undefined): Journal | string | undefined {
   if (data === undefined) return undefined;
@@ -38,50 +61,6 @@ export function parseJournal(data: Uint8Array | undefined): Journal | string | u
   } catch (error) {
     return `invalid JSON: ${errorMessage(error)}`;
   }
-  if (isJournal(value)) return value;
-  const version = isRecord(value) ? value['version'] : undefined;
-  return typeof version === 'number' && version > 1
-    ? `format ${version} was written by a newer version of Picket`
-    : 'the fields do not match format 1';
-}
-
-function isJournal(value: unknown): value is Journal {
-  if (!isRecord(value)) return false;
-  const { version, boot, allBegun, begun, configs, unnoted, operations } = value;
-  return (
-    version === 1 &&
-    typeof boot === 'string' &&
-    typeof allBegun === 'boolean' &&
-    isListOf(begun, (service) => typeof service === 'string') &&
-    (configs === undefined || isTexts(configs)) &&
-    (unnoted === undefined || isListOf(unnoted, (service) => typeof service === 'string')) &&
-    isListOf(operations, isOperation)
-  );
-}
-
-function isOperation(value: unknown): boolean {
-  if (!isRecord(value)) return false;
-  const { id, service, kind, config, groups } = value;
-  const named =
-    typeof id === 'string' && typeof service === 'string' && (kind === 'start' || kind === 'stop');
-  return named && (config === undefined || typeof config === 'string') && isListOf(groups, isProcess);
-}
-
-/** Rejects groups 0 and 1, because signaling them would reach this daemon or every process. */
-function isProcess(value: unknown): boolean {
-  if (!isRecord(value)) return false;
-  const { pid, startTicks } = value;
-  return Number.isSafeInteger(pid) && Number(pid) > 1 && Number.isSafeInteger(startTicks);
-}
-
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-function isTexts(value: unknown): boolean {
-  return isRecord(value) && Object.values(value).every((text) => typeof text === 'string');
-}
-
-function isListOf(value: unknown, holds: (item: unknown) => boolean): boolean {
-  return Array.isArray(value) && value.every(holds);
+  if (v.is(NEWER, value)) return `format ${value.version} was written by a newer version of Picket`;
+  return v.is(JOURNAL, value) ? (value as unknown as Journal) : 'the fields do not match format 1';
 }
