@@ -56,7 +56,7 @@ test('the manual and the messages use one name for the BMC timer', () => {
   const others = [...PAGES, ...SOURCES].filter((file) =>
     /BMC watchdog|BMC's (?:watchdog|timer)/.test(readFileSync(file, 'utf8')),
   );
-  expect(others.filter((file) => !file.startsWith('src/wire/messages.'))).toEqual([]);
+  expect(others).toEqual([]);
 });
 
 test('the index lists every page of the manual', () => {
