@@ -27,7 +27,7 @@ export type {
 } from './https-port.ts';
 export type { LockManager, LockspaceEvent } from './lock-port.ts';
 export type * from './port-types.ts';
-export { GUEST_PORT, type PortActivity, type Tap, type Taps } from './tap-port.ts';
+export type { PortActivity, Tap, Taps } from './tap-port.ts';
 
 /**
  * Schedules the next round of periodic work. It may begin up to half a second early, so that rounds share a wakeup, which
@@ -80,6 +80,9 @@ export const BLOCKED = ['refused', 'rejected', 'timed-out'] as const satisfies r
 export function isBlocked(result: string): result is Blocked {
   return BLOCKED.some((one) => one === result);
 }
+
+/** The ports of Xen guests and of containers, which come and go with them. */
+export const GUEST_PORT = /^(?:vif\d+\.\d+|veth|vb-)/;
 
 /** Largest frame of a session, in bytes. A longer length prefix closes the connection. */
 export const FRAME_LIMIT = 16 * 1024 * 1024;

@@ -27,6 +27,3 @@ export interface PortActivity {
   /** The milliseconds since the bridge last accepted a frame from the port. 0 if the bridge does not record that. */
   readonly idle: number;
 }
-
-/** The ports of Xen guests and of containers, which come and go with them. */
-export const GUEST_PORT = /^(?:vif\d+\.\d+|veth|vb-)/;

@@ -2,7 +2,8 @@
 import { MessageChannel } from 'node:worker_threads';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ReadControl } from '#src/api/operations.ts';
-import { answerRemote, remoteControl } from '#src/api/remote-control.ts';
+import { remoteControl } from '#src/api/remote-client.ts';
+import { answerRemote } from '#src/api/remote-control.ts';
 import { quotedOutput } from '#src/base/secrets/quoted-output.ts';
 import { createClock } from '#src/host/clock.ts';
 import { channelOf } from '#src/host/thread-channel.ts';

@@ -3,7 +3,7 @@ import { readlinkSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { serveMetrics } from '#src/api/metrics/metrics-server.ts';
-import { remoteControl } from '#src/api/remote-control.ts';
+import { remoteControl } from '#src/api/remote-client.ts';
 import { serveControl } from '#src/api/server.ts';
 import { errorMessage } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
