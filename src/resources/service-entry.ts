@@ -67,12 +67,13 @@ export interface ServiceEntry {
   readonly arrival?: { readonly since: Millis; readonly pause: Millis } | undefined;
   /** Why the service was started on its current owner, `choice.node`. Older versions do not write it. */
   readonly choice?: Choice | undefined;
+  /** The structure of `why`, if events rephrase it. */
+  readonly whyParts?: WhyParts | undefined;
   /** Why the service was stopped on its last node. It is set only without an owner, when `why` describes the stop. */
   readonly stoppedFor?: string | undefined;
   /**
    * Structured details of the text in `stoppedFor ?? why`, while the service stops or has no node, or after an outage.
-   * Read it with `causeOf`. Release eb1dfd59 keeps unknown fields when it replaces the text, so this field applies only
-   * while `of` equals the text.
+   * Read it with `causeOf`, because it applies only while `of` equals the text.
    */
   readonly cause?: (Cause & { readonly of: string }) | undefined;
   /** The operator who froze the service, if known. It only applies while the service is frozen. */
@@ -119,7 +120,7 @@ export interface Choice {
   readonly from: number;
   /** Why the service needed a node. */
   readonly cause: string;
-  /** Structured details of `cause`. Absent if an older version made the choice. */
+  /** Structured details of `cause`. */
   readonly facts?: Cause;
   /** The deciding rule, such as "least loaded node". */
   readonly rule: string;
@@ -134,6 +135,18 @@ export interface Evacuation {
   readonly failed?: string;
 }
 
+export interface WhyParts {
+  /** The text that these parts describe. A coordinator that runs 0.3.0 replaces the text, but keeps this field. */
+  readonly of: string;
+  readonly kind?: 'migrated' | 'failed' | 'start-failed' | 'stop-failed' | 'stopped' | 'found-stopped';
+  /** The name of the node on which the service has failed, or from which it has migrated. */
+  readonly node?: string;
+  /** The text after that name, which starts with its separator. */
+  readonly detail?: string;
+  /** Set if the text announces the next start, to the text without that announcement. */
+  readonly beforeStart?: string;
+}
+
 /** The node that a service left because of a standby. */
 export interface Home {
   readonly node: number;
@@ -146,7 +159,7 @@ export interface Failure {
   readonly node: number;
   readonly at: Millis;
   readonly why: string;
-  /** The failure happened during a start. Older versions add a prefix to `why` instead. */
+  /** The failure happened during a start. */
   readonly atStart?: true;
   /** A start found a disk locked or in use on this node, and none has succeeded since. See `diskConflict`. */
   readonly diskInUse?: true;

@@ -49,6 +49,8 @@ interface FieldRules<T, Deciding extends keyof T> {
   readonly defaults: Partial<T>;
   /** What the record means if a deciding field is invalid. Without this function, it is treated as absent. */
   readonly substitute?: (valid: Partial<T>, stored: Fields) => T;
+  /** See upgrade-record.ts. */
+  readonly upgrade?: (valid: T) => T;
 }
 
 /** Validates a record field by field. Unknown fields are valid, and are preserved. */
@@ -57,18 +59,19 @@ export function kindOfFields<T, Deciding extends keyof T>({
   details,
   defaults,
   substitute,
+  upgrade = (valid) => valid,
 }: FieldRules<T, Deciding>): RecordKind<T | undefined> & { readonly fields: ReadonlySet<string> } {
   const checks = Object.entries<Check>({ ...deciding, ...details });
   const kind = recordKind<T | undefined>((stored) => {
     if (!isObject(stored)) return { value: substitute?.(defaults, {}), invalid: '' };
     const failed = checks.filter(([field, check]) => !check(stored[field])).map(([field]) => field);
-    if (failed.length === 0) return { value: stored as T };
+    if (failed.length === 0) return { value: upgrade(stored as T) };
     const passed = Object.entries(stored).filter(([field]) => !failed.includes(field));
     const valid = { ...defaults, ...Object.fromEntries(passed) };
     const faults = failed.filter((field) => stored[field] !== undefined || !(field in defaults));
     const invalid = faults.find((field) => field in deciding);
     return invalid === undefined
-      ? { value: valid as T, ignored: faults[0] }
+      ? { value: upgrade(valid as T), ignored: faults[0] }
       : { value: substitute?.(valid, stored), invalid };
   });
   return { ...kind, fields: new Set(checks.map(([field]) => field)) };

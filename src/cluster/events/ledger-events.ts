@@ -31,7 +31,6 @@ import {
 import { SHUTDOWN, SHUTDOWN_RECORD, type ShutdownRecord } from '#src/cluster/ledger/shutdown-record.ts';
 import { forcedOffEvent } from '#src/cluster/services/forced-off-reports.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
-import { legacy } from '#src/conditions/legacy.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { NODE_RECORD, nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, LedgerRecord, NodeId, NodeRecord } from '#src/membership/types.ts';
@@ -212,8 +211,8 @@ function hasFailed(old: ServiceEntry | undefined, entry: ServiceEntry): boolean 
   if (entry.state === 'recovering') return entry.owner !== 0 && old?.state !== 'recovering';
   if (isInterrupted(entry)) return old?.why !== entry.why;
   if (old === undefined || establishedState(old) !== 'started') return false;
-  const { kind, willStart } = legacy.reasonParts(entry.why);
-  if (entry.state === 'stopped') return kind === 'found-stopped' && willStart;
+  const { kind, beforeStart } = entry.whyParts ?? {};
+  if (entry.state === 'stopped') return kind === 'found-stopped' && beforeStart !== undefined;
   // The probe has found only a part of the service, or its result was stored together with the next start.
   const isCleanedUp = entry.state === 'stopping' && entry.after === 'relocate' && entry.resumes !== true;
   return old.state === 'checking' && (isCleanedUp || entry.state === 'starting');

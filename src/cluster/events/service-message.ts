@@ -1,7 +1,6 @@
 /** The message of the event for a service's new state. */
 import { durationText } from '#src/base/elapsed-time.ts';
 import { inState } from '#src/conditions/format.ts';
-import { legacy } from '#src/conditions/legacy.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { migrationPause, reasonOf, withoutOwnId } from '#src/resources/rules/service-record.ts';
 import { stateShown } from '#src/resources/rules/stored-entry.ts';
@@ -15,7 +14,7 @@ export function serviceMessage(
   const state = stateText(entry, nodeName);
   const reason = withoutOwnId(reasonOf(entry), service);
   const text =
-    ownSentence(entry, reason, nodeName) ?? (state === `is ${reason}` ? state : `${state}: ${reason}`);
+    ownSentence(service, entry, nodeName) ?? (state === `is ${reason}` ? state : `${state}: ${reason}`);
   const pauseMs = migrationPause(entry);
   return `${service} ${text}${pauseMs === undefined ? '' : `; the guest was paused for ${durationText(pauseMs)}`}`;
 }
@@ -30,11 +29,13 @@ function stateText(entry: ServiceEntry, nodeName: (id: NodeId) => string): strin
 
 /** Rephrases a stored reason that would repeat the state or the node. Returns undefined for any other reason. */
 function ownSentence(
+  service: string,
   entry: ServiceEntry,
-  reason: string,
   nodeName: (id: NodeId) => string,
 ): string | undefined {
-  const { kind, node, rest, text, willStart } = legacy.reasonParts(reason);
+  const { kind, node, detail = '', beforeStart } = entry.whyParts ?? {};
+  const text = withoutOwnId(beforeStart ?? reasonOf(entry), service);
+  const rest = withoutOwnId(detail, service);
   const isHere = entry.owner !== 0 && node === nodeName(entry.owner);
   switch (stateShown(entry)) {
     case 'started':
@@ -50,7 +51,7 @@ function ownSentence(
     case 'stopped':
       if (kind === 'stopped') return text;
       if (kind === 'found-stopped') return `was ${text}`;
-      if (willStart) return `is no longer running on ${nodeName(entry.lastOwner)}: ${text}`;
+      if (beforeStart !== undefined) return `is no longer running on ${nodeName(entry.lastOwner)}: ${text}`;
       return entry.cause?.of === entry.why && entry.cause.command === 'enable'
         ? `is waiting to start: ${text}`
         : undefined;

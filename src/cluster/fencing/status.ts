@@ -6,7 +6,6 @@ import {
   fenceRecords,
   isMute,
   lastFenceOf,
-  lossReason,
 } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { countedOn, fencesItself, resetWithin } from '#src/cluster/ledger/watchdog-terms.ts';
@@ -52,7 +51,7 @@ export function fenceHistory({
       by: nameOfNode(config.nodes, record.by),
       method: record.method,
       device: record.device ?? '',
-      why: lossReason(record),
+      why: record.why ?? '',
       ...(record.early !== undefined && { early: record.early }),
       asked: record.asked,
       agentMs: record.agentMs ?? null,

@@ -3,6 +3,7 @@ import type { Millis } from '#src/base/ports.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { is, kindOfFields } from '#src/wire/record-kind.ts';
+import { upgradeRecord } from '#src/wire/upgrade-record.ts';
 
 /** The fields that decisions depend on: what the fence proves, and what remains to be done. */
 export interface FenceFacts {
@@ -155,6 +156,7 @@ export const FENCE_RECORD = kindOfFields<FenceRecord, keyof FenceFacts>({
     booted: is.optionalFlag,
   },
   defaults: DEFAULTS,
+  upgrade: upgradeRecord.fence,
   substitute: ({ restore: _restore, spared: _spared, ...valid }) => ({
     ...DEFAULTS,
     node: 0,

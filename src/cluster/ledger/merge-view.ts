@@ -5,7 +5,6 @@
  * operators' restrictions survive regardless of stamps. A view that may fence records missing nodes as lost.
  */
 import type { Millis } from '#src/base/ports.ts';
-import { SILENT_LOSS } from '#src/conditions/legacy.ts';
 import { pairOf, partnerOf } from '#src/config/membership/pair.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { withDescendants } from '#src/config/resources/order.ts';
@@ -451,7 +450,7 @@ function fences(input: Merge, context: MergeContext, base: Ledger): ReadonlyMap<
       lookFirst: !refuted && input.startUp,
       ...(refuted && { refuted }),
       resumed: mayBePoweredOff(id, base),
-      why: silent ? SILENT_LOSS : whyLost(id, input, context, base),
+      why: silent ? STOPPED_RESPONDING : whyLost(id, input, context, base),
       silent,
       ...silenceOf(id, context, base),
       ...(!refuted && powerIntent(id, input, context, base)),

@@ -2,7 +2,6 @@
  * The ledger records of services and fences. Decisions read fences as `FenceFacts`. The readers of whole
  * records are for display, and for code that rewrites a record.
  */
-import { legacy, SILENT_LOSS } from '#src/conditions/legacy.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { readEntry } from '#src/resources/rules/stored-entry.ts';
@@ -97,12 +96,12 @@ export function isOpen({ state }: FenceFacts): boolean {
 
 /** Whether the node was lost only because its heartbeats stopped. */
 export function isSilent({ silent, why }: FenceRecord): boolean {
-  return silent ?? legacy.isSilentLoss(why);
+  return silent ?? why === undefined;
 }
 
 /** Whether neither the host nor its fence device responded: both have lost power or are unreachable. */
-export function isMute({ hostSilent, attempts, unreachable, lastError }: FenceRecord): boolean {
-  return hostSilent === true && attempts > 0 && (unreachable ?? legacy.isUnreachable(lastError));
+export function isMute({ hostSilent, attempts, unreachable }: FenceRecord): boolean {
+  return hostSilent === true && attempts > 0 && unreachable === true;
 }
 
 /** Fences in the ledger, oldest first. They are ordered by epoch, because wall clocks differ and can be set back. */
@@ -169,8 +168,3 @@ export function serviceEntry(ledger: Ledger, id: string): ServiceEntry | undefin
 }
 
 export const STOPPED_RESPONDING = 'stopped responding';
-
-/** The reason for a fence, for display. The record itself holds an older phrase, because earlier releases match it. */
-export function lossReason({ why = '' }: FenceRecord): string {
-  return why === SILENT_LOSS ? STOPPED_RESPONDING : why;
-}

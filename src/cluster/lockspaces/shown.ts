@@ -1,9 +1,8 @@
 /** Builds the lockspace status from the coordinator's observations of all members. */
-import type { LockspaceStatus, Wait } from '#src/api/types/status.ts';
+import type { LockspaceStatus } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { Advice } from '#src/conditions/advise.ts';
-import { asWait, condition } from '#src/conditions/catalog.ts';
-import { legacyWait } from '#src/conditions/legacy.ts';
+import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LockspacePlan } from './plan.ts';
@@ -11,9 +10,9 @@ import type { LockspacePlan } from './plan.ts';
 /** The coordinator also sends this to the other members, in JSON. */
 export interface ShownLockspaces {
   readonly lockspaces: readonly LockspaceStatus[];
-  /** The conditions as text, for members that run an earlier release. */
-  readonly waits: readonly Wait[];
-  /** Absent if there are none, or if the coordinator runs an earlier release. */
+  /** 0.3.0 ignores a status without this array. */
+  readonly waits: readonly [];
+  /** Absent if there are none. */
   readonly conditions?: readonly Condition[];
 }
 
@@ -40,20 +39,16 @@ export function showLockspaces(input: ShownInput): ShownLockspaces {
   );
   return {
     lockspaces: shown.map(({ lockspace }) => lockspace),
-    waits: conditions.map(asWait),
+    waits: [],
     ...(conditions.length > 0 && { conditions }),
   };
 }
 
 /** Parses the status that a member received. Empty if a later version uses another format. */
 export function readShown(value: unknown): ShownLockspaces {
-  const { lockspaces, waits, conditions } = (value ?? {}) as Partial<ShownLockspaces>;
-  if (!Array.isArray(lockspaces) || !Array.isArray(waits)) return NOTHING_SHOWN;
-  return {
-    lockspaces,
-    waits,
-    conditions: Array.isArray(conditions) ? conditions : waits.map((wait: Wait) => legacyWait(wait, [])),
-  };
+  const { lockspaces, conditions } = (value ?? {}) as Partial<ShownLockspaces>;
+  if (!Array.isArray(lockspaces)) return NOTHING_SHOWN;
+  return { lockspaces, waits: [], ...(Array.isArray(conditions) && { conditions }) };
 }
 
 function showOne(plan: LockspacePlan, input: ShownInput): LockspaceStatus {

@@ -1,7 +1,6 @@
 /** The operator's remedy for a service in `failed` or `error`, so that all views show the same text and commands. */
 
 import { type Advice, advise, capitalized, joined } from '#src/conditions/advise.ts';
-import { legacy } from '#src/conditions/legacy.ts';
 import { disableCleaned, picket } from '#src/conditions/picket.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import { mayRunOn, reasonOf } from '#src/resources/rules/service-record.ts';
@@ -16,7 +15,7 @@ export function needsCleanup({ state }: Pick<ServiceEntry, 'state'>): boolean {
 
 /** The reason for the service's state, plus the remedy if it needs an operator. `nodes` are all configured nodes. */
 export function whyOf(id: string, entry: ServiceEntry, nodes: Nodes): Advice & { readonly summary?: string } {
-  const why = legacy.withoutAdvice(reasonOf(entry));
+  const why = reasonOf(entry);
   if (!needsCleanup(entry)) return advise`${why}`;
   const remedy = cleanUp(id, entry, nodes);
   if (entry.foreignState !== undefined) return { ...advise`${why}, or ${remedy}`, summary: why };

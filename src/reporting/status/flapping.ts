@@ -9,7 +9,6 @@ import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { currentFlapping, pausedUntil } from '#src/resources/flapping.ts';
-import { failureSummary } from '#src/resources/rules/failed-starts.ts';
 import { downtimeText, moveEffects } from '#src/resources/rules/move-effects.ts';
 import { createServiceIndex } from '#src/resources/rules/service-index.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
@@ -41,7 +40,7 @@ export function flappingText(
   ago?: string,
 ): { readonly where: string; readonly why: string; readonly everywhere: boolean } {
   const failures = new Map([
-    ...failedOn.map((failure) => [failure.node, failureSummary(failure)] as const),
+    ...failedOn.map((failure) => [failure.node, failure.why] as const),
     [node, why],
   ]);
   const everywhere = members.every((id) => failures.has(id));

@@ -12,7 +12,6 @@ import { nameOfNode } from '#src/config/node-names.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { dependentsOf } from '#src/resources/rules/dependents.ts';
-import { failureSummary } from '#src/resources/rules/failed-starts.ts';
 import { memoryShortage, type NodeMemory, shortageText } from '#src/resources/rules/memory.ts';
 import { createServiceIndex, type ServiceIndex } from '#src/resources/rules/service-index.ts';
 import { establishedState, needsEnable, newEntry } from '#src/resources/rules/service-record.ts';
@@ -169,7 +168,7 @@ function failedStarts(
   const reasons = Map.groupBy(latest, (failure) => {
     // libvirt often reports only a symptom, such as a missing file instead of a missing mount.
     const found = hasGuest ? hostFault?.(failure.node, service.id) : undefined;
-    const reported = failureSummary(failure);
+    const reported = failure.why;
     const isKnown =
       found === undefined || found.includes(reported.replace(/^vm:\S+: /, '')) || reported.includes(found);
     return isKnown ? reported : `${found}; ${reported}`;

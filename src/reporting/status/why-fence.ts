@@ -15,7 +15,6 @@ import {
   isMute,
   isSilent,
   lastFenceOf,
-  lossReason,
   STOPPED_RESPONDING,
 } from '#src/cluster/ledger/records.ts';
 import { type Advice, advise, alternatives } from '#src/conditions/advise.ts';
@@ -101,7 +100,7 @@ export function fenceFacts(node: NodeId, input: Pick<FenceInput, 'config' | 'led
       `fast failover did not wait for the deadtime, because its host did not respond and ${fence.early}`,
     );
   else if (fence.hostSilent === true && fence.alreadyOff !== true) host.push(silentHost(fence));
-  const lost = `${fence.asked ? `fencing of ${name} was requested` : `${name} was lost`}: ${[lossReason(fence) || STOPPED_RESPONDING, ...silent, ...host].join('; ')}`;
+  const lost = `${fence.asked ? `fencing of ${name} was requested` : `${name} was lost`}: ${[fence.why || STOPPED_RESPONDING, ...silent, ...host].join('; ')}`;
   const facts = [{ at: began, text: lost }];
   if (ended === null) return facts;
   const tool = [method, device].filter((part) => part !== '').join('/');

@@ -7,7 +7,6 @@ import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { networksOf } from '#src/cluster/ledger/network-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
-import { legacy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { cancelReturns } from '#src/conditions/remedies.ts';
 import { guestsOf } from '#src/config/guests.ts';
@@ -141,9 +140,9 @@ function effectsOfMove(
   return moveEffects(index, [id], verb, target);
 }
 
-/** The short form of a node's reasons. A coordinator that runs an earlier release sends only the full reasons. */
+/** The short form of a node's reasons. */
 export function summariesOf({ summaries, reasons }: Explanation['nodes'][number]): readonly string[] {
-  return summaries ?? reasons.map(legacy.withoutCommands);
+  return summaries ?? reasons;
 }
 
 /** The most preferred node of the domain, if it ranks above the owner. */

@@ -12,7 +12,6 @@ import { cleanUp, needsCleanup, whyOf } from '#src/cluster/services/clean-up.ts'
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { mentions } from '#src/conditions/format.ts';
-import { legacy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { correctFile, restoreStorage } from '#src/conditions/remedies.ts';
 import { trialText } from '#src/conditions/trials.ts';
@@ -22,7 +21,6 @@ import { withInherited } from '#src/config/services/inherited.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { currentFlapping } from '#src/resources/flapping.ts';
 import { canceledMove, canceledStop } from '#src/resources/rules/canceled-move.ts';
-import { failureSummary } from '#src/resources/rules/failed-starts.ts';
 import {
   causeOf,
   isPoweredOff,
@@ -229,7 +227,7 @@ function waiting(given: Case): Answer {
       ? restricted.map(({ why }) => why)
       : rejected.length > 0
         ? rejected
-        : [explained?.waits ?? legacy.reasonParts(entry.why).text];
+        : [explained?.waits ?? entry.whyParts?.beforeStart ?? entry.why];
   // Failed starts are already reported for each node.
   const cause =
     entry.failedOn.length > 0 ? [] : causeText({ ...causeOf(entry), from: entry.lastOwner }, given);
@@ -327,7 +325,7 @@ function isMember(node: number, { view }: WhyInput): boolean {
 
 /** Why the service needed a node; empty if it had never been started. */
 function causeText(
-  { cause, facts = legacy.cause(cause), from }: Pick<Choice, 'cause' | 'facts' | 'from'>,
+  { cause, facts = {}, from }: Pick<Choice, 'cause' | 'facts' | 'from'>,
   { entry, input }: Pick<Case, 'entry' | 'input'>,
 ): readonly string[] {
   const { initial, command, summary = cause } = facts;
@@ -362,7 +360,7 @@ function serviceFacts(entry: ServiceEntry, input: WhyInput): Facts {
   for (const failure of failedOn.filter(({ at }) => at !== unsteady?.last))
     facts.push({
       at: failure.at,
-      text: `failed on ${nameOf(failure.node, input)}: ${failureSummary(failure)}`,
+      text: `failed on ${nameOf(failure.node, input)}: ${failure.why}`,
     });
   for (const { node, at, why } of notTo)
     facts.push({ at, text: `migration to ${nameOf(node, input)} failed: ${why}` });
@@ -381,14 +379,10 @@ function serviceFacts(entry: ServiceEntry, input: WhyInput): Facts {
   return [...fence, ...facts].toSorted((a, b) => a.at - b.at);
 }
 
-function choiceFacts({ node, at, rule, others, facts }: Choice, input: WhyInput): Facts {
-  const rejected = others.map((other) => {
-    const name = nameOf(other.node, input);
-    const why = facts === undefined ? legacy.withoutCommands(other.why) : other.why;
-    return {
-      at,
-      text: other.able ? `${name} was also eligible: ${why}` : `${name} was not eligible: ${why}`,
-    };
-  });
+function choiceFacts({ node, at, rule, others }: Choice, input: WhyInput): Facts {
+  const rejected = others.map((other) => ({
+    at,
+    text: `${nameOf(other.node, input)} was ${other.able ? 'also' : 'not'} eligible: ${other.why}`,
+  }));
   return [{ at, text: `${nameOf(node, input)} was chosen: ${rule}` }, ...rejected];
 }

@@ -3,7 +3,6 @@
  * is retried with increasing delays, so that a transient error never leaves a service down permanently.
  */
 import type { Millis } from '#src/base/ports.ts';
-import { legacy } from '#src/conditions/legacy.ts';
 import type { Failure, ServiceEntry } from '#src/resources/service-entry.ts';
 
 /** How long other eligible nodes are preferred after a failure. */
@@ -24,11 +23,6 @@ export interface FailureStanding extends Failure {
 /** The reason of a failure, with a prefix if the start failed. */
 export function failureReason({ why, atStart }: Failure): string {
   return atStart === true ? `start: ${why}` : why;
-}
-
-/** The reason of a failure without that prefix. */
-export function failureSummary({ why, atStart }: Failure): string {
-  return atStart === true ? why : legacy.withoutStart(why);
 }
 
 /**

@@ -10,7 +10,6 @@ import {
   type FailureStanding,
   failureReason,
   failureStanding,
-  failureSummary,
   type Way,
 } from './failed-starts.ts';
 import type { Objection, Obstacle } from './relations.ts';
@@ -235,7 +234,7 @@ function remarks(
 ): readonly string[] {
   const texts = [
     entry.target === node.id && entry.targetBy === 'operator' ? 'requested by an operator' : '',
-    failure?.recent === true ? `last resort: ${failureText(failure, now, failureReason)}` : '',
+    failure?.recent === true ? `last resort: ${failureText(failure, now)}` : '',
     avoid === node.id ? 'source of the relocation' : '',
     around.isUnfit === true ? 'failed the guest checks' : '',
     around.cutOff ?? '',
@@ -290,8 +289,8 @@ function ownObjections(
       passing: false,
     });
   if (failure !== undefined && now < failure.retryAt) {
-    const message = failureText(failure, now, failureReason);
-    const summary = failureText(failure, now, failureSummary);
+    const message = failureText(failure, now);
+    const summary = failureText(failure, now, failure.why);
     found.push({ kind: 'failed', message, summary, identity: failureReason(failure), passing: false });
   }
   return found;
@@ -312,8 +311,8 @@ function diskObjections(
   return [{ kind: 'disk', message, summary, passing: false }];
 }
 
-function failureText(failure: FailureStanding, now: Millis, reason: typeof failureReason): string {
-  return `failed here ${ago(now - failure.at)} ago: ${reason(failure)}`;
+function failureText(failure: FailureStanding, now: Millis, reason = failureReason(failure)): string {
+  return `failed here ${ago(now - failure.at)} ago: ${reason}`;
 }
 
 function loadText({ load, services = load }: PlacementNode): string {

@@ -433,6 +433,7 @@ function asEntry(state: ServiceState, context: Context, since: Millis): ServiceE
     choice,
     stoppedFor,
     cause,
+    whyParts,
     frozenBy,
     told,
     forcedOff,
@@ -451,6 +452,7 @@ function asEntry(state: ServiceState, context: Context, since: Millis): ServiceE
     ...(stoppedFor !== undefined && owner === 0 && { stoppedFor }),
     ...(cause !== undefined &&
       (owner === 0 || after !== undefined || (cause.isOutage && state === 'checking')) && { cause }),
+    ...(whyParts?.of === why && { whyParts }),
     ...(frozenBy !== undefined && frozen && { frozenBy }),
     ...(told !== undefined && { told }),
     ...(forcedOff !== undefined && { forcedOff }),

@@ -1,6 +1,5 @@
 /** The initial ledger entry of a service, and checks of an entry's state and consistency. */
 import type { Millis } from '#src/base/ports.ts';
-import { legacy } from '#src/conditions/legacy.ts';
 import type { Cause } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { ServiceEntry, ServiceState } from '#src/resources/service-entry.ts';
@@ -30,7 +29,7 @@ export function byOperator(command: string): Pick<ServiceEntry, 'why' | 'cause'>
   return { why, cause: { of: why, command } };
 }
 
-/** The reason for display. An operator's command is stored in a terse form, because older daemons match that text. */
+/** The reason for display. An operator's command is stored in a terse form. */
 export function reasonOf({ why, cause }: Pick<ServiceEntry, 'why' | 'cause'>): string {
   return cause?.of === why && cause.command !== undefined ? `${cause.command} requested by an operator` : why;
 }
@@ -47,7 +46,7 @@ export function causeOf(entry: Omit<ServiceEntry, 'state'>): {
 } {
   const text = entry.stoppedFor ?? entry.why;
   const { of, ...stored } = entry.cause ?? { of: undefined };
-  const { summary = text, ...facts }: Cause = of === text ? stored : legacy.cause(text);
+  const { summary = text, ...facts }: Cause = of === text ? stored : {};
   return { cause: summary, facts };
 }
 

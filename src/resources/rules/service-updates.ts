@@ -22,6 +22,19 @@ export type EventOf<T extends ServiceEvent['type']> = Extract<MachineEvent, { re
 /** This many failures per node are enough to reach the longest retry delay. */
 const FAILURES_KEPT = 5;
 
+const WILL_START = '; to be started';
+const PHRASES = {
+  migrated: 'migrated from',
+  failed: 'failed on',
+  'start-failed': 'start failed on',
+  'stop-failed': 'stop failed on',
+} as const;
+
+function because(kind: keyof typeof PHRASES, node: string, detail: string): Patch {
+  const why = `${PHRASES[kind]} ${node}${detail}`;
+  return { why, whyParts: { of: why, kind, node, detail } };
+}
+
 /** Records which operator gave a command, and when. A command that places or stops the service cancels its return. */
 export function withOperator(entry: Context, event: ServiceEvent, now: Millis): Context {
   if (!('who' in event) || event.who === undefined) return entry;
@@ -34,7 +47,7 @@ export function withOperator(entry: Context, event: ServiceEvent, now: Millis): 
   return { ...entry, home, told: { ...request, verb: event.type } };
 }
 
-/** Keeps `cause` only if it describes the new reason. An unchanged reason from an older version gets no `cause`. */
+/** Keeps `cause` only if it describes the new reason. An unchanged reason without one gets none. */
 export function withCause(before: Context, after: Context): Context {
   const of = after.stoppedFor ?? after.why;
   const plain = of === (before.stoppedFor ?? before.why) ? undefined : { of };
@@ -159,7 +172,7 @@ export function moved(entry: Context, event: EventOf<'migrated'>): Patch {
       home: undefined,
       ...(entry.home.pinned && { targetBy: 'operator' }),
     }),
-    why: `migrated from ${name(event, entry.owner)} (${entry.migration?.why})`,
+    ...because('migrated', name(event, entry.owner), ` (${entry.migration?.why})`),
   };
 }
 
@@ -244,7 +257,7 @@ export function startFailed(entry: Context, event: EventOf<'start-failed' | 'res
     target: 0,
     targetBy: undefined,
     failedOn: withFailure(entry.failedOn, event, event.node, event.reason, flags),
-    why: `start failed on ${name(event, event.node)}: ${event.reason}; cleaning up`,
+    ...because('start-failed', name(event, event.node), `: ${event.reason}; cleaning up`),
   };
 }
 
@@ -267,7 +280,7 @@ export function recovering(entry: Context, event: EventOf<'resource-failed'>): P
     restarts,
     failedOn: after === 'relocate' ? failed : entry.failedOn,
     unsteady: after === 'disable' ? undefined : flapping,
-    why: `failed on ${name(event, event.node)}: ${event.reason}; ${choice.why}`,
+    ...because('failed', name(event, event.node), `: ${event.reason}; ${choice.why}`),
   };
 }
 
@@ -308,10 +321,7 @@ export function forcedOff(_: Context, event: EventOf<'forced-off'>): Patch {
 }
 
 export function stopFailed(_: Context, event: EventOf<'stop-failed'>): Patch {
-  const node = name(event, event.node);
-  return {
-    why: `stop failed on ${node}: ${event.reason}`,
-  };
+  return because('stop-failed', name(event, event.node), `: ${event.reason}`);
 }
 
 /** The service is proven not to run anywhere, which completes the action in `after`. */
@@ -324,6 +334,7 @@ export function released(
   const [detail, consequence] = whatFollows(entry, event);
   const summary = `${proof(event)}${detail}`;
   const why = `${summary}${consequence}`;
+  const kind = event.type === 'stopped' ? 'stopped' : 'found-stopped';
   return {
     owner: 0,
     lastOwner: entry.owner,
@@ -333,6 +344,11 @@ export function released(
     stoppedFor: event.type === 'stopped' ? entry.why : undefined,
     cause: { of: why, summary },
     why,
+    whyParts: {
+      of: why,
+      ...(event.type !== 'owner-fenced' && { kind }),
+      ...(consequence === WILL_START && { beforeStart: summary }),
+    },
   };
 }
 
@@ -513,7 +529,7 @@ function whatFollows(entry: Context, event: MachineEvent): readonly [detail: str
     return ['', `; frozen: stays stopped until thawed (picket thaw ${event.by.service.id})`];
   }
   const last = entry.failedOn.at(-1);
-  return [last?.node === entry.owner ? ` (failed: ${failureReason(last)})` : '', '; to be started'];
+  return [last?.node === entry.owner ? ` (failed: ${failureReason(last)})` : '', WILL_START];
 }
 
 function twice(names: readonly string[]): string {

@@ -5,6 +5,7 @@
 
 import type { ServiceEntry, ServiceState } from '#src/resources/service-entry.ts';
 import { is, kindOfFields } from '#src/wire/record-kind.ts';
+import { upgradeRecord } from '#src/wire/upgrade-record.ts';
 import { UNTOUCHED } from './service-record.ts';
 
 const STATES: Readonly<Record<ServiceState, true>> = {
@@ -87,8 +88,12 @@ export const SERVICE_RECORD = kindOfFields<
     forcedOff: optional(shape({ node: number, at: number, reason: text })),
     since: number,
     why: text,
+    whyParts: optional(
+      shape({ of: text, node: optional(text), detail: optional(text), beforeStart: optional(text) }),
+    ),
   },
   defaults: OMISSIBLE,
+  upgrade: upgradeRecord.service,
   substitute(valid, { state, migration }) {
     const entry = { ...DEFAULTS, ...valid };
     const hasLocation = valid.owner !== undefined && valid.migration === migration;

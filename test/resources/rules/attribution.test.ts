@@ -69,10 +69,8 @@ test("the operator's command is recorded as data until the next node is chosen",
   expect(starting).not.toHaveProperty('cause');
 });
 
-test('a cause is ignored after a released coordinator has replaced its text', () => {
+test('a cause is ignored after its text has been replaced', () => {
   const initial = newEntry(BY.service, 0);
   expect(causeOf(initial).facts).toEqual({ initial: true });
-  expect(causeOf({ ...initial, why: 'operator: enable' }).facts).toEqual({ command: 'enable' });
-  const why = 'fenced by node1; frozen: not started anywhere until thawed (picket thaw service:web)';
-  expect(causeOf({ ...initial, why })).toEqual({ cause: 'fenced by node1', facts: {} });
+  expect(causeOf({ ...initial, why: 'fenced by node1' })).toEqual({ cause: 'fenced by node1', facts: {} });
 });
