@@ -7,8 +7,8 @@ import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { isPowerDrill } from '#src/cluster/ledger/directive-records.ts';
 import { hasCode, isCritical } from '#src/conditions/catalog.ts';
-import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { conditionsOf } from './conditions.ts';
 
 /** The facts about planned work that the status document lacks. */
 export interface Intentions {

@@ -1,5 +1,10 @@
 /** Status documents for tests of the API and the commands. The current time is fixed at 2026-11-21 02:13:20 UTC. */
 import type { NodeStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { advise } from '#src/conditions/advise.ts';
+import { type Code, classify, condition, textFields } from '#src/conditions/catalog.ts';
+import { picket } from '#src/conditions/picket.ts';
+import type { Step } from '#src/conditions/step.ts';
+import type { Condition } from '#src/conditions/types.ts';
 
 export const NOW = Date.UTC(2026, 10, 21, 2, 13, 20);
 
@@ -33,6 +38,16 @@ export function node(id: number, changes: Partial<NodeStatus> = {}): NodeStatus 
   };
 }
 
+/** A condition with a given text instead of its own. */
+export function worded(code: Code, text: string, fields: Partial<Condition> = {}): Condition {
+  return { ...classify(code), text, steps: [], ...fields };
+}
+
+/** The conditions, and the text fields that the daemon derives from them. */
+export function reporting(...conditions: readonly Condition[]) {
+  return { conditions, ...textFields(conditions) };
+}
+
 /** Two nodes, three services, nothing wrong. */
 export function healthy(changes: Partial<StatusDocument> = {}): StatusDocument {
   return {
@@ -58,17 +73,20 @@ export function healthy(changes: Partial<StatusDocument> = {}): StatusDocument {
       service('service:db', { owner: 'node2', frozen: true, restarts: 2 }),
     ],
     fences: [],
-    waits: [],
-    warnings: [],
+    ...reporting(),
     ...changes,
   };
 }
 
 const DEVICE_WARNING = 'fence device ipmi_n02 of node2 does not work from node1: wrong password';
 
-/** node2 is lost and its BMC rejects the password, as a released daemon reports it: as text, without `conditions`. */
+/** node2 is lost and its BMC rejects the password. */
 export function wounded(): StatusDocument {
   const silent = { name: 'bcn', address: '10.0.0.2', up: false, silentFor: 12_300, reason: '' };
+  const confirm: Step = {
+    ...picket('confirm-down', 'node2'),
+    condition: { kind: 'node-is-off', node: 'node2' },
+  };
   return healthy({
     view: {
       epoch: 8,
@@ -112,7 +130,7 @@ export function wounded(): StatusDocument {
         by: 'node1',
         method: 'ipmi',
         device: 'ipmi_n02',
-        why: 'vanished without leaving',
+        why: 'stopped responding',
         began: NOW - 11_000,
         ended: null,
         attempts: 3,
@@ -120,25 +138,26 @@ export function wounded(): StatusDocument {
         evidence: '',
       },
     ],
-    waits: [
-      {
-        what: 'node2 is lost, and its services wait until it is fenced; fencing by node1 failed 3 times, the last time with ipmi/ipmi_n02: wrong password',
+    ...reporting(
+      condition('fence.failed', {
+        node: 'node2',
+        fencer: 'node1',
+        device: 'ipmi_n02',
+        cause: 'ipmi_n02: wrong password',
+        hasServices: true,
+        signs: [],
+        ownLinks: advise``,
+        remedies: [advise`when you have verified that node2 is off, run: ${confirm}`],
+        attempts: 3,
+        seconds: 4,
+        isUnreachable: false,
         since: NOW - 12_000,
-        until: null,
-        ends: 'the next try, in 4 s, succeeds; or, where /etc/picket/cluster.xml is wrong about the fence device, correct that, raise config_version, then: picket config push /etc/picket/cluster.xml; or, when you have made sure that node2 is off, run: picket confirm-down node2',
-        steps: [
-          {
-            command: ['picket', 'config', 'push', '/etc/picket/cluster.xml'],
-            condition: {
-              kind: 'repaired',
-              what: 'the device is right in cluster.xml, with a higher config_version',
-            },
-          },
-          { command: ['picket', 'confirm-down', 'node2'], condition: { kind: 'node-is-off', node: 'node2' } },
-        ],
-      },
-    ],
-    warnings: [DEVICE_WARNING],
-    advice: [{ warning: DEVICE_WARNING, steps: [], node: 'node2', deviceFault: 'wrong password' }],
+      }),
+      worded('fence.device-failed', DEVICE_WARNING, {
+        node: 'node2',
+        device: 'ipmi_n02',
+        cause: 'wrong password',
+      }),
+    ),
   });
 }

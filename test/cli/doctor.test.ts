@@ -5,7 +5,7 @@ import type { HostFacts } from '#src/api/types/host-facts.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { areasWithoutErrors } from '#src/apps/cli/doctor/command.ts';
 import { advise } from '#src/conditions/advise.ts';
-import { condition, textFields } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { correctFile } from '#src/conditions/remedies.ts';
 import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.ts';
@@ -13,7 +13,7 @@ import { type Finding, lineOf, sorted } from '#src/views/doctor/finding.ts';
 import { nodeFindings } from '#src/views/doctor/nodes.ts';
 import { powerLossNotes } from '#src/views/doctor/power-loss.ts';
 import { readinessNote } from '#src/views/status/readiness.ts';
-import { healthy, NOW, node, service, wounded } from '#test/api/sample-status.ts';
+import { healthy, NOW, node, reporting, service, worded, wounded } from '#test/api/sample-status.ts';
 import { serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
@@ -105,7 +105,7 @@ test.each([
     }),
   ],
 ])('a node without power gets the remedy that has no command: %s', (remedy, one) => {
-  const status = healthy({ conditions: [one], ...textFields([one]) });
+  const status = healthy(reporting(one));
   expect(shown(clusterFindings(status, [status]))).toContainEqual(
     expect.stringMatching(new RegExp(`${remedy}.* [|] picket why node2$`)),
   );
@@ -312,9 +312,7 @@ describe('the cluster', () => {
     expect(shown(found)[0]).toBe(
       "error node2: node2 cannot be fenced: node1 can't use ipmi_n02: wrong password | picket fence node2 --test",
     );
-    expect(shown(found)).toContainEqual(
-      expect.stringMatching(/^error : node2 is lost, and its services wait/),
-    );
+    expect(shown(found)).toContainEqual(expect.stringMatching(/^error : node2 is lost, and fencing failed/));
     // The device is reported together with the node.
     expect(shown(found).filter((line) => line.includes('use ipmi_n02: wrong password | '))).toHaveLength(1);
   });
@@ -325,11 +323,10 @@ describe('the cluster', () => {
       const conditions = [
         condition('resource.degraded', { service: id, resource: 'drbd:r0', cause: 'no peer' }),
       ];
-      const released = healthy({ ...CALM, ...textFields(conditions) });
-      for (const status of [{ ...released, conditions }, released])
-        expect(clusterFindings(status, [status])).toMatchObject([
-          { area: 'services', steps: [picket('status')] },
-        ]);
+      const status = healthy({ ...CALM, ...reporting(...conditions) });
+      expect(clusterFindings(status, [status])).toMatchObject([
+        { area: 'services', steps: [picket('status')] },
+      ]);
     },
   );
 
@@ -370,9 +367,9 @@ describe('the cluster', () => {
       ends: 'x',
       steps,
     };
-    const status = healthy({ ...CALM, view: null, waits: [wait] });
+    const status = healthy({ ...CALM, view: null, ...reporting(wait) });
     expect(judged(status)).toEqual([
-      `error : ${wait.what}; if node2 is powered on, run there: systemctl start picket | picket confirm-down node2`,
+      `error : ${wait.text}; if node2 is powered on, run there: systemctl start picket | picket confirm-down node2`,
     ]);
     // The step keeps its precondition.
     expect(clusterFindings(status, [status])).toMatchObject([{ steps }]);
@@ -391,43 +388,31 @@ describe('the cluster', () => {
   });
 
   test.each([
-    [
-      'bcn: down between node1 and node2 (node2: no carrier); sn is fine',
-      'on node2: ip -br address show to 10.0.0.2',
-    ],
-    ['bcn: node2 does not hear node1; sn is fine', 'on node1: ping -c 3 -I 10.0.0.1 10.0.0.2'],
-    [
-      'bcn: nothing longer than 1400 bytes gets through between node1 and node2 (MTU?)',
-      'on node1: ping -c 3 -M do -s 1472 -I 10.0.0.1 10.0.0.2',
-    ],
-  ])('link %s', (text, command) => {
+    ['link.no-carrier', 'on node2: ip -br address show to 10.0.0.2'],
+    ['link.one-way', 'on node1: ping -c 3 -I 10.0.0.1 10.0.0.2'],
+    ['link.mtu', 'on node1: ping -c 3 -M do -s 1472 -I 10.0.0.1 10.0.0.2'],
+  ] as const)('%s replaces the vaguer report from the other end of the link', (code, command) => {
     const vague = healthy({
       ...CALM,
-      warnings: ['link bcn: down between node2 and node1; sn is fine'],
+      ...reporting(worded('link.down', 'down', { link: 'bcn' })),
       node: 'node2',
     });
-    expect(judged(healthy({ ...CALM, warnings: [`link ${text}`] }), vague)).toEqual([
-      `error : link ${text} | ${command}`,
+    const fault = worded(code, 'link bcn has a fault', { link: 'bcn', node: 'node2' });
+    expect(judged(healthy({ ...CALM, ...reporting(fault) }), vague)).toEqual([
+      `error : ${fault.text} | ${command}`,
     ]);
   });
 
   test('reports directives and clocks once, although the status also warns about them', () => {
     const directive = { who: 'root', since: NOW - 60_000 };
-    const frozen = 'service:db is frozen by root: not monitored, so it may be down; not restarted, not moved';
-    const resting = 'node2 is in standby by root: it takes no services, also when another node fails';
-    const thaw = { command: ['picket', 'thaw', 'service:db'] };
-    const online = { command: ['picket', 'online', 'node2'] };
-    const warnings = [
-      `${frozen}. To end that: picket thaw service:db`,
-      `${resting}. To end that: picket online node2`,
-      'the clock of node2 is 60 min ahead of that of node1: times in logs and in status differ',
-    ];
-    const advice = [thaw, online].map((step, index) => ({ warning: warnings[index] ?? '', steps: [step] }));
     const status = healthy({
       nodes: [node(1), node(2, { standby: directive })],
       services: [service('service:db', { frozen: true, frozenBy: directive })],
-      warnings,
-      advice,
+      ...reporting(
+        condition('service.frozen', { ids: ['service:db'], who: 'root' }),
+        condition('node.standby', { node: 'node2', who: 'root' }),
+        condition('clock.skew', { node: 'node2', own: 'node1', ahead: 3_600_000 }),
+      ),
     });
     expect(judged(status, status)).toEqual([
       'warning node1: service:db is frozen by root; a frozen service is not monitored, restarted or moved, and may be down | picket thaw service:db',
@@ -439,29 +424,27 @@ describe('the cluster', () => {
     const reboot = { who: 'root', since: NOW - 60_000, failed: null, reset: 'GFS2 has withdrawn' };
     const steps = [{ command: ['picket', 'fence', 'node2'], on: 'node1' }, picket('online', 'node2')];
     const what = 'node2 is to be reset: GFS2 has withdrawn';
-    const wait = { what, since: reboot.since, until: null, ends: 'it is empty', steps };
+    const wait = worded('reboot.pending', what, { node: 'node2', since: reboot.since, steps });
     const nodes = [node(1), node(2, { standby: { who: 'anna', since: NOW - 90_000 }, reboot })];
-    expect(judged(healthy({ ...CALM, nodes, waits: [wait] }))).toEqual([
+    expect(judged(healthy({ ...CALM, nodes, ...reporting(wait) }))).toEqual([
       `warning node2: ${what} | picket why node2`,
     ]);
   });
 
   test('suggests a diff first for a cluster.xml that was edited but not pushed', () => {
-    const [push, restore] = [picket('config', 'push', '/etc/c.xml'), picket('config', 'restore', '--file')];
-    const warning =
-      '/etc/c.xml on node1 has version 7, but version 6 is in force: picket config push /etc/c.xml puts it in force, picket config restore --file drops it';
-    const steps = [push, restore].map((step) => ({ ...step, on: 'node1' }));
-    expect(judged(healthy({ ...CALM, warnings: [warning], advice: [{ warning, steps }] }))).toEqual([
-      `error node1: ${warning} | on node1: picket config diff /etc/c.xml`,
+    const facts = { node: 'node1', path: '/etc/c.xml', applied: 'version 6', version: 7, hasView: true };
+    expect(judged(healthy({ ...CALM, ...reporting(condition('config.file-newer', facts)) }))).toEqual([
+      'error node1: /etc/c.xml on node1 has version 7, but version 6 is active | on node1: picket config diff /etc/c.xml',
     ]);
   });
 
   test('reports a warning once and without its remedy, whichever node reports it', () => {
-    const directive = 'the log of a service is too long. To see it: ls -l /var/log';
+    const summary = 'the log of a service is too long';
     const steps = [{ command: ['ls', '-l', '/var/log'], on: 'node1' }];
-    const here = healthy({ ...CALM, warnings: [directive], advice: [{ warning: directive, steps }] });
-    const warning = `node1: ${directive}`;
-    const there = healthy({ ...CALM, node: 'node2', warnings: [warning], advice: [{ warning, steps }] });
+    const own = worded('disk.low', `${summary}. To see it: ls -l /var/log`, { summary, steps });
+    const here = healthy({ ...CALM, ...reporting(own) });
+    const relayed = { ...own, node: 'node1', text: `node1: ${own.text}`, reportedBy: 'node1' };
+    const there = healthy({ ...CALM, node: 'node2', ...reporting(relayed) });
     expect(judged(here, there)).toEqual([
       'error node1: the log of a service is too long | on node1: ls -l /var/log',
     ]);
@@ -477,6 +460,7 @@ describe('the cluster', () => {
       service('service:old', {
         state: 'failed',
         why: 'stop timed out; stop by hand what of it runs on node1, then: picket disable service:old; picket enable service:old',
+        summary: 'stop timed out',
         steps: [{ command: disable, condition }, { command: ['picket', 'enable', 'service:old'] }],
       }),
       service('service:db', { frozen: true }),
@@ -505,25 +489,12 @@ describe('the cluster', () => {
       { command: ['scp', `node1:${path}`, path], on: 'node2' },
       { command: ['systemctl', 'restart', 'picket'], on: 'node2' },
     ];
-    const warning = `${what}. It is let in when both have the same key file; on node2: scp node1:${path} ${path}; systemctl restart picket`;
-    const status = healthy({ ...CALM, warnings: [warning], advice: [{ warning, steps }] });
+    const status = healthy({
+      ...CALM,
+      ...reporting(worded('node.other-key', what, { node: 'node2', steps })),
+    });
     expect(judged(status)).toEqual([
-      `error node2: ${what}. It is let in when both have the same key file | on node2: scp node1:${path} ${path} && systemctl restart picket`,
-    ]);
-  });
-
-  test('distinguishes devices that differ by a number, but merges waits that differ by a time', () => {
-    const device = (one: number, other: number): string =>
-      `fence device ipmi_n${one} of node${one} does not work from node${other}: wrong password`;
-    const wait = { what: 'web waits for a node: failed 3 s ago', since: NOW, until: null, ends: 'x' };
-    const later = { ...wait, what: 'web waits for a node: failed 4 s ago' };
-    const steps = [{ command: ['picket', 'enable', 'web'] }];
-    const first = healthy({ ...CALM, warnings: [device(1, 2), device(2, 1)], waits: [{ ...wait, steps }] });
-    const other = healthy({ ...CALM, node: 'node2', waits: [{ ...later, steps }] });
-    expect(judged(first, other)).toEqual([
-      `error : ${wait.what} | picket enable web`,
-      `warning node1: ${device(1, 2)} | picket fence node1 --test`,
-      `warning node2: ${device(2, 1)} | picket fence node2 --test`,
+      `error node2: ${what} | on node2: scp node1:${path} ${path} && systemctl restart picket`,
     ]);
   });
 
@@ -533,30 +504,20 @@ describe('the cluster', () => {
       { command: ['picket', 'disable', 'db'], condition },
       { command: ['picket', 'enable', 'db'] },
     ];
-    const wait = { what: 'service:web waits for the stop of db', since: NOW, until: null, ends: 'x', steps };
-    expect(judged(healthy({ ...CALM, waits: [wait] }))).toEqual([
-      `error : ${wait.what} | picket disable db && picket enable db`,
+    const wait = worded('legacy.wait', 'service:web waits for the stop of db', { since: NOW, steps });
+    expect(judged(healthy({ ...CALM, ...reporting(wait) }))).toEqual([
+      `error : ${wait.text} | picket disable db && picket enable db`,
     ]);
   });
 
   test('omits waits that end automatically, and reports those that need an operator', () => {
-    const wait = {
-      what: 'asking all nodes about their guests',
-      since: NOW - 1_000,
-      until: NOW + 9,
-      ends: 'x',
-    };
-    const lock = {
-      what: 'the cluster is locked by root: nothing new is started',
-      until: null,
-      ends: 'run: picket unlock',
-      steps: [{ command: ['picket', 'unlock'] }],
-    };
+    const wait = worded('guest.inspecting', 'asking all nodes', { since: NOW - 1_000, until: NOW + 9 });
+    const lock = condition('cluster.locked', { who: 'root', since: NOW });
     const ordered = (since: number) => {
-      return healthy({ ...CALM, waits: [wait, { ...lock, since }], locked: { who: 'root', since } });
+      return healthy({ ...CALM, ...reporting(wait, { ...lock, since }), locked: { who: 'root', since } });
     };
-    expect(judged(ordered(NOW - 60_000))).toEqual([`warning : ${lock.what} | picket unlock`]);
-    expect(judged(ordered(NOW - 9e8))).toEqual([`error : ${lock.what} | picket unlock`]);
+    expect(judged(ordered(NOW - 60_000))).toEqual([`warning : ${lock.text} | picket unlock`]);
+    expect(judged(ordered(NOW - 9e8))).toEqual([`error : ${lock.text} | picket unlock`]);
   });
 });
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
-import { healthy, NOW, service, wounded } from '#test/api/sample-status.ts';
+import { healthy, NOW, reporting, service, worded, wounded } from '#test/api/sample-status.ts';
 import { serve, tempDirectory } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
@@ -89,7 +89,8 @@ test('status --watch refreshes with new data', async () => {
   const { stdout } = await runCli('picket', ['status', '--watch'], {
     socket: socketPath,
     enough: (text) => {
-      if (text.includes('Services')) cluster.document = healthy({ warnings: ['something new'] });
+      if (text.includes('Services'))
+        cluster.document = healthy(reporting(worded('config.behind', 'something new')));
       return text.includes('something new');
     },
   });

@@ -1,7 +1,8 @@
 /** `picket standby|online|lock|unlock|maintenance`: the requests, their output, and their effect on the status. */
 import { spawn } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { healthy, NOW, node } from '#test/api/sample-status.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import { healthy, NOW, node, reporting } from '#test/api/sample-status.ts';
 import { serve } from '#test/api/serve.ts';
 import { BIN, runCli } from './run-cli.ts';
 
@@ -98,14 +99,7 @@ test('status and clustat show the active restrictions', async () => {
     nodes: [node(1), node(2, { standby: directive })],
     locked: directive,
     maintenance: directive,
-    waits: [
-      {
-        what: 'the cluster is locked by erika: nothing new is started',
-        since: directive.since,
-        until: null,
-        ends: 'run: picket unlock',
-      },
-    ],
+    ...reporting(condition('cluster.locked', directive)),
   });
   const status = (await runCli('picket', ['status'], { socket: socketPath })).stdout;
   expect(status).toContain(

@@ -5,7 +5,7 @@ import { rejoinAdvice } from '#src/conditions/remedies.ts';
 import { offlineReason } from '#src/views/derived/redundancy.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { TONES } from '#src/views/web/tones.ts';
-import { healthy, NOW, node, service, wounded } from '#test/api/sample-status.ts';
+import { healthy, NOW, node, reporting, service, worded, wounded } from '#test/api/sample-status.ts';
 
 const text = (status: StatusDocument): string => statusText(status, { palette: TONES, width: 400 });
 const ARMED = { armed: 'yes', why: '', proven: null } as const;
@@ -26,9 +26,13 @@ test('a fenced node is not shown as late', () => {
 });
 
 test('the time of a retry is not presented as the end of the wait', () => {
-  const wait = { what: 'it fails', since: NOW, until: NOW + 5_000, ends: 'it succeeds' };
-  expect(text(healthy({ waits: [wait] }))).toContain('deadline at ');
-  expect(text(healthy({ waits: [{ ...wait, retries: true }] }))).toContain('retry at ');
+  const wait = worded('legacy.wait', 'it fails', {
+    since: NOW,
+    until: NOW + 5_000,
+    ends: [{ text: 'it succeeds', steps: [] }],
+  });
+  expect(text(healthy(reporting(wait)))).toContain('deadline at ');
+  expect(text(healthy(reporting({ ...wait, retries: true })))).toContain('retry at ');
 });
 
 test('fencing is not shown as available for a node that has left, or while this node waits for its peer', () => {
@@ -49,9 +53,10 @@ test('a node that lost its view is not shown as joining, and a full disk is repo
       view: null,
       state: 'joining',
       viewEnded: NOW - 5_000,
-      waits: [{ what: 'no space', since: NOW, until: null, ends: 'df', steps }],
-      warnings: ['no space: df'],
-      advice: [{ warning: 'no space: df', steps }],
+      ...reporting(
+        worded('legacy.wait', 'no space', { since: NOW, steps }),
+        worded('disk.low', 'no space: df', { steps }),
+      ),
     }),
   );
   expect(shown).toContain('no view of the cluster since ');

@@ -1,11 +1,10 @@
 /** Status documents of a two-node cluster with about thirty guests, both healthy and during failures. */
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { advise } from '#src/conditions/advise.ts';
-import { condition, textFields } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { correctFile } from '#src/conditions/remedies.ts';
-import type { Condition } from '#src/conditions/types.ts';
-import { healthy, NOW, node, service } from '#test/api/sample-status.ts';
+import { healthy, NOW, node, reporting, service } from '#test/api/sample-status.ts';
 
 const GUESTS = 30;
 
@@ -40,11 +39,6 @@ const CONFIRM_DOWN = {
 const WITHOUT_PEER = node(1, {
   fencing: { armed: 'no', why: 'no other node is available to fence it', proven: null, alone: true },
 });
-
-/** The conditions, and the text fields that the daemon derives from them. */
-function reporting(...conditions: readonly Condition[]): Partial<StatusDocument> {
-  return { conditions, ...textFields(conditions) };
-}
 
 export const SITUATIONS: Readonly<Record<string, () => StatusDocument>> = {
   'two-services': () =>

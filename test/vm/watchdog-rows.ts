@@ -1,7 +1,7 @@
 /** The faults of the recommended setup whose outcome depends on a real kernel and its watchdog drivers. */
 import { expect } from 'vitest';
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import { conditionsOf } from '#src/conditions/legacy.ts';
+import { conditionsOf } from '#src/views/conditions.ts';
 import { followEvents } from '#test/lab/control.ts';
 import { silence } from '#test/lab/faults.ts';
 import { guestsOn, HOSTS, peerOf } from '#test/lab/pair/pair.ts';

@@ -9,7 +9,7 @@ import type { RichText, Trouble } from '#src/views/web/model.ts';
 import { pageView } from '#src/views/web/page-view.ts';
 import { richTextOf } from '#src/views/web/rich-text.ts';
 import { TONES } from '#src/views/web/tones.ts';
-import { healthy, NOW, node, service, wounded } from '#test/api/sample-status.ts';
+import { healthy, NOW, node, reporting, service, worded, wounded } from '#test/api/sample-status.ts';
 import { SITUATIONS } from '../cli/status-situations.ts';
 
 const plain = (message: RichText): string =>
@@ -32,10 +32,11 @@ test('the lost node comes first with its remedy, followed by earlier failures', 
   ]);
   expect(view.troubles.map(reports)).toEqual([
     [
-      'bad: node2 is lost, and its services wait until it is fenced; fencing by node1 failed 3 times, the last time with ipmi/ipmi_n02: wrong password',
-      'Until: the next try, in 4 s, succeeds',
-      'Or: where /etc/picket/cluster.xml is wrong about the fence device, correct that, raise config_version, then: [picket config push /etc/picket/cluster.xml]',
-      'Or: when you have made sure that node2 is off, run: [picket confirm-down node2]',
+      'bad: node2 is lost, and fencing failed',
+      'Cause: ipmi_n02: wrong password',
+      expect.stringMatching(/^Impact: /),
+      expect.stringMatching(/^Until: /),
+      'Or: when you have verified that node2 is off, run: [picket confirm-down node2]',
     ],
     [
       'bad: service:old has failed on node1',
@@ -74,7 +75,7 @@ test('a node that was fenced because of a full disk is not expected to rejoin au
     start: null,
     why: 'cannot write /var/lib/picket/ledger: no space left on device (ENOSPC)',
   };
-  const { troubles } = pageView({ ...status, nodes, lastFailover, waits: [], advice: [] }, []);
+  const { troubles } = pageView({ ...status, nodes, lastFailover, ...reporting() }, []);
   expect(troubles.flatMap(reports)).toContainEqual(
     expect.stringMatching(/its disk was full.*\[picket status\]/),
   );
@@ -102,15 +103,7 @@ test('a migration shows its progress and is not a problem', () => {
   const view = pageView(
     healthy({
       services: [service('vm:web', { state: 'migrating', migration })],
-      waits: [
-        {
-          what: 'vm:web migrates',
-          service: 'vm:web',
-          since: NOW - 9_000,
-          until: null,
-          ends: 'it runs on node2',
-        },
-      ],
+      ...reporting(worded('migration.running', 'vm:web migrates', { service: 'vm:web', since: NOW - 9_000 })),
     }),
     [],
   );

@@ -32,7 +32,10 @@ test.each([
 
 test.each([
   ['migrated from n1 (failback)', { kind: 'migrated', node: 'n1', detail: ' (failback)' }],
-  ['start failed on n1: full; cleaning up', { kind: 'start-failed', node: 'n1', detail: ': full; cleaning up' }],
+  [
+    'start failed on n1: full; cleaning up',
+    { kind: 'start-failed', node: 'n1', detail: ': full; cleaning up' },
+  ],
   ['found stopped on n1; to be started', { kind: 'found-stopped', beforeStart: 'found stopped on n1' }],
   ['fenced by n2; to be started', { beforeStart: 'fenced by n2' }],
 ])('the reason "%s" gets its parts', (why, parts) => {
@@ -41,7 +44,11 @@ test.each([
 
 test('the parts and the cause of a text that a 0.3.0 coordinator has replaced no longer apply', () => {
   const of = 'stopped on n1';
-  const entry = read({ why: 'operator: enable', whyParts: { of, kind: 'stopped' }, cause: { of, summary: of } });
+  const entry = read({
+    why: 'operator: enable',
+    whyParts: { of, kind: 'stopped' },
+    cause: { of, summary: of },
+  });
   expect(entry.whyParts).toBeUndefined();
   expect(causeOf(entry).facts).toEqual({ command: 'enable' });
 });
@@ -51,7 +58,10 @@ test('a cause and a choice lose their consequences and commands', () => {
   expect(causeOf(read({ why }))).toEqual({ cause: 'fenced by node1', facts: {} });
   const others = [{ node: 2, why: 'in standby (picket online n2)' }];
   const choice = { node: 1, at: 1, cause: 'not started yet', rule: 'least loaded node', others };
-  expect(read({ choice }).choice).toMatchObject({ facts: { initial: true }, others: [{ why: 'in standby' }] });
+  expect(read({ choice }).choice).toMatchObject({
+    facts: { initial: true },
+    others: [{ why: 'in standby' }],
+  });
 });
 
 test('a failed start is recognized by its prefix', () => {

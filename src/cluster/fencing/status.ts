@@ -1,12 +1,7 @@
 /** The fencing part of status: the history, and the waits for lost nodes. */
 import type { FenceStatus } from '#src/api/types/fencing-status.ts';
 import type { Millis } from '#src/base/ports.ts';
-import {
-  type FenceRecord,
-  fenceRecords,
-  isMute,
-  lastFenceOf,
-} from '#src/cluster/ledger/records.ts';
+import { type FenceRecord, fenceRecords, isMute, lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { countedOn, fencesItself, resetWithin } from '#src/cluster/ledger/watchdog-terms.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';

@@ -39,10 +39,7 @@ export function flappingText(
   members: readonly number[],
   ago?: string,
 ): { readonly where: string; readonly why: string; readonly everywhere: boolean } {
-  const failures = new Map([
-    ...failedOn.map((failure) => [failure.node, failure.why] as const),
-    [node, why],
-  ]);
+  const failures = new Map([...failedOn.map((failure) => [failure.node, failure.why] as const), [node, why]]);
   const everywhere = members.every((id) => failures.has(id));
   const nodes = [...failures.keys()];
   const where = everywhere && nodes.length > 1 ? 'every node' : nodes.map(nodeName).join(' and ');

@@ -8,13 +8,13 @@ import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { concerns, hasCode } from '#src/conditions/catalog.ts';
-import { waitsOf, warningsOf } from '#src/conditions/legacy.ts';
 import { endingText, rejoinAdvice } from '#src/conditions/remedies.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
+import { waitsOf, warningsOf } from '#src/views/conditions.ts';
 import { fenceFacts, fenceProgress, fenceRemedies } from './why-fence.ts';
 import { backFromStandby } from './why-restricted.ts';
 

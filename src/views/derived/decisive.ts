@@ -1,9 +1,9 @@
 /** Selects the conditions that are problems, so that `picket status`, its `--check` and the alerts agree. */
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { hasCode, isCritical } from '#src/conditions/catalog.ts';
-import { legacy, waitsOf, warningsOf } from '#src/conditions/legacy.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { waitsOf, warningsOf } from '../conditions.ts';
 import { errorsOf } from './errors.ts';
 import { addsDetail } from './readiness.ts';
 import { redundancy } from './redundancy.ts';
@@ -41,9 +41,7 @@ export function newWarnings(status: StatusDocument): readonly Condition[] {
     if (steps.length > 0 && steps.every((step) => above.has(commandLine(step)))) return false;
     // If the device reported a live node as off, the warning is kept because it has a remedy that the wait lacks.
     if (!hasCode(warning, 'fence.device-failed') || cause === undefined || warning.distrusted) return true;
-    const namesDevice = (wait: Condition): boolean =>
-      wait.device === undefined ? legacy.namesFault(wait, cause) : wait.device === device;
-    return !listed.some((wait) => wait.area === 'fencing' && wait.node === node && namesDevice(wait));
+    return !listed.some((wait) => wait.area === 'fencing' && wait.node === node && wait.device === device);
   });
 }
 

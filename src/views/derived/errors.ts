@@ -2,8 +2,8 @@
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
-import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { conditionsOf } from '../conditions.ts';
 
 /** A wait that ends automatically within this time is not a problem. */
 export const TRANSIENT_MS: Millis = 60_000;

@@ -6,10 +6,10 @@ import { type Advice, advise } from '#src/conditions/advise.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { by } from '#src/conditions/format.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
-import { conditionsOf, legacy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { rejoinAdvice } from '#src/conditions/remedies.ts';
 import { since } from '#src/conditions/times.ts';
+import { conditionsOf } from '../conditions.ts';
 
 /** Returns a state if nodes are offline or held, or no node is left to fail over to, and undefined otherwise. */
 export function redundancy(status: StatusDocument): State | undefined {
@@ -92,6 +92,6 @@ export function stateSince(node: NodeStatus, status: StatusDocument): Millis {
 }
 
 /** Why the node is offline, without the advice on rejoining, which the header of `picket status` already shows. */
-export function offlineReason({ why, summary, steps = [] }: NodeStatus): string {
-  return summary ?? legacy.offlineReason(why, steps);
+export function offlineReason({ why, summary }: NodeStatus): string {
+  return summary ?? why;
 }

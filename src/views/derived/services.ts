@@ -2,9 +2,9 @@
 import { type State, state } from '#src/api/state-condition.ts';
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { by, inState } from '#src/conditions/format.ts';
-import { waitsOf, withoutRemedy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { Step } from '#src/conditions/step.ts';
+import { waitsOf } from '../conditions.ts';
 
 const TRANSITIONAL = ['starting', 'stopping', 'recovering', 'recoverable', 'checking'];
 
@@ -41,7 +41,7 @@ function outage(service: ServiceStatus, { view, nodes }: StatusDocument): readon
   const isOwnerLost = nodes.some(({ name, standing }) => name === owner && standing === 'lost');
   if (view === null || lastKnown !== undefined || isOwnerLost)
     return [state('service.unknown', `${id} may be down: ${isOwnerLost ? `${owner} is lost` : why}`, about)];
-  const cause = service.summary ?? withoutRemedy(why, steps);
+  const cause = service.summary ?? why;
   // The state `unknown` was set by a newer version of Picket.
   if (current === 'failed' || current === 'error' || current === 'unknown') {
     const summary = `${id} ${inState(current)}${owner === null ? '' : ` on ${owner}`}`;

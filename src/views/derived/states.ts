@@ -6,7 +6,6 @@ import { type State, state } from '#src/api/state-condition.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
-import { legacy } from '#src/conditions/legacy.ts';
 import { picket, startDaemon } from '#src/conditions/picket.ts';
 import { STATES } from '#src/conditions/states.ts';
 import { run } from '#src/conditions/step.ts';
@@ -85,7 +84,7 @@ function membershipStates(node: NodeStatus, status: StatusDocument): readonly St
 
 export function fencingStates({ name, fencing }: NodeStatus, { nodes }: StatusDocument): readonly State[] {
   // If the node is alone, the problem is the missing peer and not a fence device.
-  if (fencing === undefined || nodes.length < 2 || (fencing.alone ?? legacy.isAlone(fencing.why))) return [];
+  if (fencing === undefined || nodes.length < 2 || fencing.alone) return [];
   const { armed, why: cause } = fencing;
   if (armed !== 'no' && armed !== 'partly') return [];
   const code = armed === 'no' ? 'fence.unarmed' : 'fence.partly-armed';

@@ -4,7 +4,7 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
-import { conditionsOf } from '#src/conditions/legacy.ts';
+import { conditionsOf } from '../conditions.ts';
 import { asStep, type Finding, type Symptom, sorted } from './finding.ts';
 import { began, linkAddress } from './links.ts';
 

@@ -6,7 +6,6 @@ import { duration } from '#src/base/elapsed-time.ts';
 import { concerns, condition, hasCode, isClusterWide } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
-import { conditionsOf, legacyIdentity, waitsOf } from '#src/conditions/legacy.ts';
 import { picket, startDaemon } from '#src/conditions/picket.ts';
 import { endingText, restoreBmcPower } from '#src/conditions/remedies.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
@@ -15,6 +14,7 @@ import { SNAPSHOT_SERVICE } from '#src/config/edit/held-guests.ts';
 import { FORGOTTEN, isTransient, TRANSIENT_MS } from '#src/views/derived/errors.ts';
 import { addsDetail } from '#src/views/derived/readiness.ts';
 import { explains, fencingStates, statesOf } from '#src/views/derived/states.ts';
+import { conditionsOf, waitsOf } from '../conditions.ts';
 import { readinessNote } from '../status/readiness.ts';
 import { drillFindings } from './drills.ts';
 import {
@@ -58,12 +58,10 @@ export function clusterFindings(
 
 /** Returns each distinct condition, paired with the status document of the first member that reports it. */
 function distinct(all: readonly StatusDocument[]): readonly (readonly [Condition, StatusDocument])[] {
-  const isTyped = all.every(({ conditions }) => conditions !== undefined);
   const seen = new Set<string>();
   return all.flatMap((status) => {
     const identity = (one: Condition): string => {
       const { code, kind, node = kind === 'warning' ? status.node : '', service, resource, device } = one;
-      if (!isTyped) return legacyIdentity(one);
       // Both members report a split brain, and it is not specific to either of them.
       const isShared = isClusterWide(one) || hasCode(one, 'drbd.split-brain');
       return [code, isShared ? '' : node, service, resource, device].join('\n');

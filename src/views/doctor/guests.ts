@@ -7,7 +7,6 @@ import {
 } from '#src/api/types/guest-checks.ts';
 import type { GuestsResult } from '#src/api/types/guest-results.ts';
 import { firstOf } from '#src/conditions/format.ts';
-import { legacy, legacyFixSteps } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { asStep, type Finding, type HealthyArea, type Note, severityOfCode, withRemedy } from './finding.ts';
 
@@ -24,7 +23,7 @@ export function guestFindings(
     );
   // Another check reports a node that is offline or does not respond at all.
   return [
-    ...nodes.flatMap(({ node, problem, absence = legacy.absenceOf(problem), findings }) => [
+    ...nodes.flatMap(({ node, problem, absence, findings }) => [
       ...(problem === '' || absence === 'not-member' || absence === 'no-response'
         ? []
         : [{ ...unavailable(node, problem), ...(isUnused(node) && { severity: 'warning' as const }) }]),
@@ -65,7 +64,7 @@ function unavailable(node: string, problem: string): Finding {
 
 /** `guest` is the name of any guest, for the suggested `picket doctor GUEST` command that shows the details. */
 function ofHost(node: string, finding: GuestFinding, guest: string): Finding {
-  const { severity, text: message, fix: hint, steps = legacyFixSteps(hint) } = finding;
+  const { severity, text: message, fix: hint, steps = [] } = finding;
   const details = guest === '' ? picket('guest', 'list') : picket('doctor', guest);
   return {
     code: 'guest.check-failed',

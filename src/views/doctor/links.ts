@@ -3,9 +3,9 @@
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Code, hasCode } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
-import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { conditionsOf } from '../conditions.ts';
 import { asStep, codeOf, type Finding, type HealthyArea, severityOf } from './finding.ts';
 
 /** The most specific fault comes first, because one end of a broken link often only detects that it is down. */

@@ -4,7 +4,6 @@ import type { HostFacts } from '#src/api/types/host-facts.ts';
 import { duration, took } from '#src/base/elapsed-time.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { bytes, listed, times } from '#src/conditions/format.ts';
-import { legacy, legacyKeyProblem, legacyProblem } from '#src/conditions/legacy.ts';
 import { lowSpace } from '#src/conditions/low-space.ts';
 import type { Area } from '#src/conditions/types.ts';
 import {
@@ -44,20 +43,13 @@ export function nodeFindings({ nodes }: DoctorResult, now: Millis): readonly Fin
       ...(diagnostics.strays ?? []).map((stray) =>
         problemFinding(strayCopy(node, stray, diagnostics.status.services)),
       ),
-      ...diagnostics.problems.map((problem) => {
-        const fallback = problem.area === undefined && legacyProblem(problem.message, problem.hint);
-        return problemFinding(failedCheck(node, { ...problem, ...fallback }));
-      }),
+      ...diagnostics.problems.map((problem) => problemFinding(failedCheck(node, problem))),
     ];
   });
 }
 
 /** Reports a node that sent no diagnostics. Non-members are skipped, because the cluster checks report them. */
-function withoutReport({
-  node,
-  problem,
-  absence = legacy.absenceOf(problem),
-}: DoctorNode): readonly Finding[] {
+function withoutReport({ node, problem, absence }: DoctorNode): readonly Finding[] {
   if (absence === 'not-member') return [];
   if (absence !== 'too-old')
     return [{ ...problemFinding(silentMember(node, problem)), text: `${node}: ${problem}` }];
@@ -118,8 +110,7 @@ export function hostFindings(node: string, facts: HostFacts, now: Millis): reado
 
 function keyFindings(node: string, { key }: MemberLook, all: readonly DoctorNode[]): readonly Finding[] {
   const source = all.find(({ look }) => isUsableKey(look?.key))?.node;
-  const facts = key.problem === '' ? key : { ...legacyKeyProblem(key.problem), ...key };
-  return keyProblems(node, facts, source).map(problemFinding);
+  return keyProblems(node, key, source).map(problemFinding);
 }
 
 function clockFindings(

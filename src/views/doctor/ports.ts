@@ -6,8 +6,8 @@ import { isBlocked } from '#src/base/ports.ts';
 import { condition, hasCode } from '#src/conditions/catalog.ts';
 import { cannotConnect, listRules, MIGRATION_PORTS, openingSteps } from '#src/conditions/firewall.ts';
 import { listed } from '#src/conditions/format.ts';
-import { conditionsOf } from '#src/conditions/legacy.ts';
 import { statesOf } from '#src/views/derived/states.ts';
+import { conditionsOf } from '../conditions.ts';
 import {
   asStep,
   type Finding,

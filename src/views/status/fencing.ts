@@ -4,11 +4,11 @@ import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { took } from '#src/base/elapsed-time.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { by, listed } from '#src/conditions/format.ts';
-import { conditionsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { since } from '../../conditions/times.ts';
 import type { Cell, Palette } from '../columns.ts';
+import { conditionsOf } from '../conditions.ts';
 
 type Rows = readonly (readonly Cell[])[];
 

@@ -3,10 +3,10 @@ import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { duration } from '#src/base/elapsed-time.ts';
 import { by } from '#src/conditions/format.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
-import { conditionsOf, legacy } from '#src/conditions/legacy.ts';
 import { offlineReason, stateSince } from '#src/views/derived/redundancy.ts';
 import { since } from '../../conditions/times.ts';
 import type { Cell, Paint, Palette } from '../columns.ts';
+import { conditionsOf } from '../conditions.ts';
 
 const NEVER_SEEN = 'never seen';
 
@@ -71,7 +71,7 @@ export function withoutDeafLinks(nodes: readonly NodeStatus[]): readonly NodeSta
 }
 
 function isSilent({ silent, reason }: NodeStatus['links'][number]): boolean {
-  return silent ?? legacy.isSilentLink(reason);
+  return silent ?? reason === '';
 }
 
 /** The link problems of an offline node, apart from missing heartbeats, which are expected. */

@@ -4,7 +4,6 @@ import { duration } from '#src/base/elapsed-time.ts';
 import { type Advice, alternatives } from '#src/conditions/advise.ts';
 import { hasCode, isCritical, type Outline, outline } from '#src/conditions/catalog.ts';
 import { firstOf, mentions } from '#src/conditions/format.ts';
-import { waitsOf, warningsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -13,6 +12,7 @@ import { serviceStates } from '#src/views/derived/services.ts';
 import { explains, statesOf } from '#src/views/derived/states.ts';
 import { clockTime, since } from '../../conditions/times.ts';
 import { columns, type OutputStyle } from '../columns.ts';
+import { waitsOf, warningsOf } from '../conditions.ts';
 
 /** The maximum number of problems to show without `--all`, so that the tables below still fit on the screen. */
 const MAX_PROBLEMS = 8;
@@ -77,7 +77,6 @@ function problemLines(
   return [...columns([heading], width, 0), ...columns(rows, width, 2)];
 }
 export function failureProblem({ first, others }: ProblemGroup<Failure>, { at }: StatusDocument): Problem {
-  // An older daemon sends no summary, and includes the remedy in `why`.
   const { id, why, summary, steps = [] } = first;
   const condition = steps[0]?.condition;
   const stop = { ...picket('test', 'stop', id), ...(first.owner !== null && { on: first.owner }) };
@@ -92,17 +91,15 @@ export function failureProblem({ first, others }: ProblemGroup<Failure>, { at }:
       ['Since:', since(first.since, at)],
       ['Fix:', hasFix ? fix : ''],
     ],
-    steps: hasFix || why.includes(commandLine(stop)) ? [stop, ...steps] : steps,
+    steps: hasFix ? [stop, ...steps] : steps,
   };
 }
 export function conditionProblem({ first, others }: ProblemGroup<Rated>, status: StatusDocument): Problem {
   const { at } = status;
   const until = first.until ?? at;
   const { reportedBy } = first;
-  // An older daemon provides only the complete text, not its parts. The same applies to its warnings in the ledger.
-  const hasFacts =
-    (status.conditions !== undefined || first.kind === 'state') &&
-    (reportedBy === undefined || (first.cause ?? first.ends) !== undefined);
+  // A warning from the ledger may have only the complete text, and not its parts.
+  const hasFacts = reportedBy === undefined || (first.cause ?? first.ends) !== undefined;
   const { title, cause, impact }: Outline = hasFacts ? outline(first) : { title: first.text };
   // A hardware warning names the affected node, which may differ from the node that read its sensors.
   const namesNode = reportedBy === undefined || first.area === 'hardware' || mentions(title, reportedBy);

@@ -5,9 +5,9 @@ import type { Percentiles, StatusDocument, TimingStatus } from '#src/api/types/s
 import { hasCode } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
-import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { OutputStyle } from '#src/views/columns.ts';
 import { type Cell, columns } from '../columns.ts';
+import { conditionsOf } from '../conditions.ts';
 
 const FAILURES: Readonly<Record<FailureKind, string>> = {
   'power-off': 'Power off',

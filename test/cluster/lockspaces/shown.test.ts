@@ -51,15 +51,14 @@ describe('a lockspace', () => {
   });
 
   it('is blocked as soon as one of its nodes is lost, and waits for that node', () => {
-    const { lockspaces, waits } = shown([[2, IN]], { lost: [1], before: RUNNING });
+    const { lockspaces, conditions } = shown([[2, IN]], { lost: [1], before: RUNNING });
     const blocked = { state: 'blocked', nodes: ['node2'], waitsFor: ['node1'], since: NOW };
     expect(lockspaces).toEqual([{ ...RUNNING, ...blocked, why: 'node1 may still be using it' }]);
-    expect(waits).toEqual([
+    expect(conditions).toMatchObject([
       {
-        what: 'lockspace images is blocked: node1 may still be using it',
+        text: 'lockspace images is blocked: node1 may still be using it',
         since: NOW,
-        until: null,
-        ends: 'node1 is confirmed off or responds again',
+        ends: [{ text: 'node1 is confirmed off or responds again' }],
       },
     ]);
   });
@@ -89,13 +88,13 @@ describe('a lockspace', () => {
   });
 
   it('that evicted a node admits no node until the evicted one has rebooted', () => {
-    const { waits } = shown([
+    const { conditions } = shown([
       [1, { ...IN, round: [5, 1], members: [1] }],
       [2, IN],
       [3, JOINING],
     ]);
-    expect(waits).toMatchObject([
-      { ends: 'node2 has been rebooted, because the other nodes continued without it' },
+    expect(conditions).toMatchObject([
+      { ends: [{ text: 'node2 has been rebooted, because the other nodes continued without it' }] },
     ]);
   });
 });

@@ -1,8 +1,8 @@
 /** With `overcommit`, a guest starts or moves only where there is memory for it. */
 import { expect, test } from 'vitest';
 import type { ServiceVerb } from '#src/api/types/commands.ts';
-import { waitsOf } from '#src/conditions/legacy.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
+import { waitsOf } from '#src/views/conditions.ts';
 import { asked, prefers, statusOf } from '#test/cluster/support/cluster.ts';
 import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
 import { createWorld } from '#test/simulator/world.ts';

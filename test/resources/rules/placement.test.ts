@@ -42,7 +42,12 @@ function names(input: Partial<PlacementInput>): string[] {
 
 function failedOn(...failures: readonly (readonly [node: number, secondsAgo: number])[]): ServiceEntry {
   return entry('stopped', {
-    failedOn: failures.map(([id, age]) => ({ node: id, at: NOW - age * 1000, why: 'exit code 1', atStart: true })),
+    failedOn: failures.map(([id, age]) => ({
+      node: id,
+      at: NOW - age * 1000,
+      why: 'exit code 1',
+      atStart: true,
+    })),
   });
 }
 

@@ -21,7 +21,6 @@ import { HostError, type Millis, type Shell } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { find, readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import { listed } from '#src/conditions/format.ts';
-import { legacy } from '#src/conditions/legacy.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { addToRm } from '#src/config/edit/add-guest.ts';
 import { loadConfig } from '#src/config/load.ts';
@@ -189,10 +188,8 @@ async function previewOf(
     ...host,
     // Enabled units are not reported, because this command disables them.
     problems:
-      problems?.filter(({ area, code, message, path }) => {
-        const isEnabled = area === undefined ? legacy.isEnabledUnit(message) : code === 'unit-enabled';
-        return !isEnabled && path.includes(`/service[${name}]`);
-      }) ?? null,
+      problems?.filter(({ code, path }) => code !== 'unit-enabled' && path.includes(`/service[${name}]`)) ??
+      null,
   }));
   for (const { node, problems } of hosts) {
     const error = problems?.find(({ severity }) => severity === 'error');

@@ -7,7 +7,6 @@ import type { Explanation } from '#src/api/types/shared-status.ts';
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { type Clock, type Millis, waitAtMost } from '#src/base/ports.ts';
 import { condition, hasCode, textFields } from '#src/conditions/catalog.ts';
-import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { Condition } from '#src/conditions/types.ts';
 
 /** The states in which a service may be waiting for a node, or for other services to stop. */
@@ -32,7 +31,7 @@ export async function withCoordinatorsWaits(
   });
   if (waits.length === 0) return status;
   const conditions = [
-    ...(status.conditions ?? conditionsOf(status)).filter((one) => !hasCode(one, 'service.undecided')),
+    ...(status.conditions ?? []).filter((one) => !hasCode(one, 'service.undecided')),
     ...waits,
   ];
   return { ...status, conditions, waits: textFields(conditions).waits };
