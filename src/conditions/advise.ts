@@ -26,10 +26,8 @@ export function joined(all: readonly Advice[], separator: string): Advice {
   };
 }
 
-export const ALTERNATIVE = '; or, ';
-
 export function alternatives(all: readonly Advice[]): Advice {
-  return joined(all, ALTERNATIVE);
+  return joined(all, '; or, ');
 }
 
 export function capitalized({ text, steps }: Advice): Advice {

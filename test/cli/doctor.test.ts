@@ -360,13 +360,7 @@ describe('the cluster', () => {
   test('suggests starting a missing node before confirming that it is off', () => {
     const command = ['picket', 'confirm-down', 'node2'];
     const steps = [{ command, condition: { kind: 'node-is-off', node: 'node2' } as const }];
-    const wait = {
-      what: 'waiting for node2 before anything is started',
-      since: NOW,
-      until: null,
-      ends: 'x',
-      steps,
-    };
+    const wait = worded('legacy.wait', 'waiting for node2 before anything is started', { since: NOW, steps });
     const status = healthy({ ...CALM, view: null, ...reporting(wait) });
     expect(judged(status)).toEqual([
       `error : ${wait.text}; if node2 is powered on, run there: systemctl start picket | picket confirm-down node2`,
