@@ -76,8 +76,6 @@ export interface Definition {
   /** Defaults to `error`. A `critical` warning means that data is at risk or a guest is unreachable. It has the severity `error` in the API. */
   readonly severity?: Condition['severity'] | 'critical';
   readonly area: Area;
-  /** One sentence for the reference. */
-  readonly meaning: string;
   /**
    * The one-line summary in `picket status`, which prints the cause and the impact on lines of their own. The client
    * calls `title` and `impact`, so they can only use the facts in the status JSON.

@@ -58,7 +58,6 @@ const joinOrChoice = ({
 export const WAITS = {
   'view.missing-nodes': {
     area: 'daemon',
-    meaning: 'After startup, the node waits for its peers before it starts services.',
     title: ({ nodes = [] }) => `waiting for ${nodes.join(', ')} to join`,
     impact: () => 'no services are started',
     render: ({ signs, ends }: Nodes & { signs: readonly string[]; ends: readonly Advice[] }) => ({
@@ -69,7 +68,6 @@ export const WAITS = {
   'view.joining': {
     severity: 'info',
     area: 'daemon',
-    meaning: 'The node is joining an existing view.',
     render({ nodes, isSlow, port }: Nodes & { isSlow: boolean; port: number }) {
       const [holder = ''] = nodes;
       const slow = advise`. The firewalls must allow ${port}/udp and ${port}/tcp. A fence of this node that is in progress must finish first. For details, run on ${holder}: ${run(holder, 'picket', 'status')}`;
@@ -84,7 +82,6 @@ export const WAITS = {
   'view.agreeing': {
     severity: 'info',
     area: 'daemon',
-    meaning: 'The nodes are agreeing on a new view.',
     render: (_: object) => ({
       summary: 'the nodes are agreeing on a new view',
       ends: ['all running nodes have stored the view'],
@@ -93,7 +90,6 @@ export const WAITS = {
   'view.unconfirmed': {
     severity: 'info',
     area: 'daemon',
-    meaning: 'After a long stall, the node waits for its peers to confirm the view.',
     title: () => 'this node stalled for longer than deadtime',
     impact: () => 'it executes no commands until its view is confirmed',
     render: (_: object) => ({ ends: ['the other members confirm the view, or this node abandons it'] }),
@@ -101,7 +97,6 @@ export const WAITS = {
   'daemon.held': {
     severity: 'info',
     area: 'daemon',
-    meaning: 'A node is restarting its daemon while its services keep running.',
     title: ({ node }) => `${node} is restarting its daemon`,
     impact: () => 'its services keep running',
     render: ({ node }: Named<'node'>) => ({
@@ -113,7 +108,6 @@ export const WAITS = {
   'leave.draining': {
     severity: 'info',
     area: 'daemon',
-    meaning: 'A leaving node is handing over its services.',
     render: ({ subject, ids }: Leaver & { ids: readonly string[] }) => ({
       summary: `${subject} is leaving the cluster and is waiting for ${ids.join(', ')}`,
       ends: [`no services are running on ${subject}`],
@@ -121,7 +115,6 @@ export const WAITS = {
   },
   'leave.postponed': {
     area: 'daemon',
-    meaning: 'A node cannot leave yet and keeps trying.',
     render: ({ subject, cause }: Leaver & Named<'cause'>) => ({
       summary: `${subject} is waiting to leave the cluster${cause === '' ? '' : `: ${cause}`}`,
       ends: [`${subject} has left`],
@@ -129,7 +122,6 @@ export const WAITS = {
   },
   'shutdown.blocked': {
     area: 'services',
-    meaning: 'A service that cannot be stopped blocks `picket shutdown`.',
     render: ({ id, cause, end }: Named<'id' | 'cause'> & { end: Ending }) => ({
       summary: `${id} blocks the shutdown: ${cause}`,
       ends: [end, toRun(picket('shutdown', '--cancel'))],
@@ -137,7 +129,6 @@ export const WAITS = {
   },
   'leave.blocked': {
     area: 'services',
-    meaning: 'A service prevents a node from leaving.',
     render: ({ subject, id, cause, end }: Leaver & Named<'id' | 'cause'> & { end: Ending }) => ({
       summary: `${subject} cannot leave the cluster because ${id} cannot be moved: ${cause}`,
       ends: [end],
@@ -145,7 +136,6 @@ export const WAITS = {
   },
   'fence.no-method': {
     area: 'fencing',
-    meaning: 'A lost node has no fence method.',
     title: ({ node }) => `${node} is lost and cannot be fenced`,
     impact: failoverOnHold,
     render: (facts: LostNode) =>
@@ -153,14 +143,12 @@ export const WAITS = {
   },
   'fence.running': {
     area: 'fencing',
-    meaning: 'A lost node is being fenced.',
     title: ({ node }) => `${node} is lost and is being fenced`,
     impact: failoverOnHold,
     render: (facts: LostNode) => lost(facts, '', confirmsOff(facts)),
   },
   'fence.delayed': {
     area: 'fencing',
-    meaning: 'The fence of a lost node is delayed or held back.',
     title: ({ node }) => `${node} is lost, and fencing is delayed`,
     impact: failoverOnHold,
     render: (facts: LostNode & Named<'cause'>) => lost(facts, facts.cause, confirmsOff(facts)),
@@ -168,7 +156,6 @@ export const WAITS = {
   'fence.spared': {
     severity: 'critical',
     area: 'fencing',
-    meaning: 'A host has lost only its daemon, and is not fenced because no service is waiting for that.',
     title: ({ node }) => `${node} has lost its daemon, and is not being fenced`,
     impact: () => 'its services run unmonitored, and no service can be started or moved',
     render: ({ node, mayFence }: Named<'node' | 'cause'> & { readonly mayFence: boolean }) => ({
@@ -182,7 +169,6 @@ export const WAITS = {
   },
   'fence.booting': {
     area: 'fencing',
-    meaning: 'After this cluster has started, a missing node is given time to boot before it is fenced.',
     title: ({ node }) => `${node} has not joined and may still be booting`,
     impact: () => 'no services are started',
     render: (facts: LostNode) =>
@@ -194,7 +180,6 @@ export const WAITS = {
   },
   'fence.delegated': {
     area: 'fencing',
-    meaning: 'Fencing failed on the coordinator, and another member is trying.',
     title: ({ node }) => `${node} is lost, and another node is now trying to fence it`,
     impact: failoverOnHold,
     render: (facts: LostNode & Named<'cause' | 'helper'>) =>
@@ -206,7 +191,6 @@ export const WAITS = {
   },
   'fence.failed': {
     area: 'fencing',
-    meaning: 'Fencing a lost node failed and is retried.',
     title: ({ node }) => `${node} is lost, and fencing failed`,
     impact: failoverOnHold,
     /** `seconds` until the next attempt; undefined while an attempt is running. */
@@ -222,7 +206,6 @@ export const WAITS = {
   },
   'fence.loop': {
     area: 'fencing',
-    meaning: 'A node is excluded because two nodes fenced each other too often.',
     title: ({ node }) => `${node} is excluded from the cluster`,
     render: ({ node }: Named<'node' | 'cause'>) => ({
       ends: [
@@ -233,7 +216,6 @@ export const WAITS = {
   },
   'fence.loop-suspected': {
     area: 'fencing',
-    meaning: 'This node may be excluded because it has reached `fence_loop_limit`.',
     title: ({ nodes = [] }) => `waiting to be admitted by ${nodes.join(', ')}`,
     render({ node, nodes, count, limit }: Named<'node'> & Nodes & { count: number; limit: number }) {
       const [holder = ''] = nodes;
@@ -251,7 +233,6 @@ export const WAITS = {
   'fence.testing': {
     severity: 'info',
     area: 'fencing',
-    meaning: '`picket fence --test` is running.',
     render: ({ node, who }: Named<'node' | 'who'>) => ({
       summary: `testing the fence devices of ${node}${requestedBy(who)}; its power is not affected`,
       ends: ['every node has tested every device, or the tests time out'],
@@ -260,7 +241,6 @@ export const WAITS = {
   'fence.unfencing': {
     severity: 'info',
     area: 'fencing',
-    meaning: 'The node is unfencing itself and starts no services until that succeeds.',
     title: ({ node, device }) => `${node} is unfencing itself with ${device}`,
     impact: ({ node }) => `no services start on ${node}`,
     render: ({ progress }: Named<'node' | 'device' | 'progress'>) => ({
@@ -271,7 +251,6 @@ export const WAITS = {
   'power.starting': {
     severity: 'info',
     area: 'fencing',
-    meaning: 'A missing node is being powered on, or is booting.',
     render: ({ node, stage }: Named<'node'> & { stage: 'requested' | 'on' | 'found' }) => ({
       summary: {
         requested: `${node} is off and is being powered on`,
@@ -283,7 +262,6 @@ export const WAITS = {
   },
   'power.failed': {
     area: 'fencing',
-    meaning: 'A missing node could not be powered on.',
     title: ({ node }) => `${node} is off and could not be powered on`,
     render: ({ node }: Named<'node' | 'cause'>) => ({
       ends: [`the fence device powers on ${node}`, manual(advise`power on ${node} manually`)],
@@ -291,7 +269,6 @@ export const WAITS = {
   },
   'power.overdue': {
     area: 'daemon',
-    meaning: 'A node has had time to boot, but has not joined.',
     render: ({ node, isFound, mayFence }: Named<'node'> & { isFound: boolean; mayFence: boolean }) => ({
       summary: `${node} ${isFound ? 'has power' : 'was powered on'} but has not joined`,
       ends: [
@@ -304,7 +281,6 @@ export const WAITS = {
   'watchdog.expiring': {
     severity: 'critical',
     area: 'fencing',
-    meaning: 'The watchdog is no longer fed and will reset this node.',
     title: () => 'the watchdog is about to reset this node',
     render: (_: Named<'cause'>) => ({
       ends: [
@@ -314,7 +290,6 @@ export const WAITS = {
   },
   'disk.held': {
     area: 'disk',
-    meaning: 'A node is left out of the view because its disk refuses writes or hangs. It is not fenced.',
     title: ({ node }) => `${node} is left out of the view until it can write to its disk`,
     impact: ({ node }) =>
       `services keep running, but none can move or fail over, and those on ${node} are not restarted`,
@@ -330,15 +305,12 @@ export const WAITS = {
   },
   'view.write-failed': {
     area: 'disk',
-    meaning: 'No view can form because a node cannot write its ledger.',
     title: ({ node }) => `${node} cannot store the new view`,
     impact: ({ node }) => `${node} cannot join a view, so no service can start there`,
     render: ({ node }: Named<'node' | 'cause'>) => ({ ends: [manual(freeSpaceAdvice(node))] }),
   },
   'drbd.suspended': {
     area: 'storage',
-    meaning:
-      'DRBD resources wait until their peer reconnects or has outdated its copy, or until a node is fenced.',
     render: (
       facts: Named<'node' | 'cause' | 'end'> &
         Nodes & { resources: readonly string[]; isFrozen: boolean; remedies?: readonly Advice[] },
@@ -350,14 +322,11 @@ export const WAITS = {
   'drbd.peer-expected': {
     severity: 'info',
     area: 'storage',
-    meaning:
-      'Services wait for a peer that may still be booting. An operator can choose the local copies instead.',
     title: ({ node, nodes = [] }) => `the DRBD copies on ${node} are waiting for ${nodes.join(', ')}`,
     render: joinOrChoice,
   },
   'drbd.peer-unmanaged': {
     area: 'storage',
-    meaning: "The peer's host is running, but its daemon does not respond, and the witness cannot vote.",
     title: ({ node }) => `picketd on ${node} does not respond, and the witness cannot vote`,
     render: ({ node, choice }: Named<'node' | 'cause'> & { choice: Advice }) => ({
       ends: [
@@ -370,15 +339,12 @@ export const WAITS = {
   },
   'drbd.undecided': {
     area: 'storage',
-    meaning:
-      'Services wait for a missing peer, or for an operator to choose the local copies of their disks.',
     title: ({ node, nodes = [] }) =>
       `the DRBD copies on ${node} cannot be compared with those on ${nodes.join(', ')}`,
     render: joinOrChoice,
   },
   'lockspace.blocked': {
     area: 'storage',
-    meaning: 'A lockspace waits for nodes that may still hold locks.',
     title: ({ resource }) => `lockspace ${resource} is blocked`,
     render: ({ nodes, areEvicted }: Named<'resource' | 'cause'> & Nodes & { areEvicted: boolean }) => ({
       ends: [
@@ -388,7 +354,6 @@ export const WAITS = {
   },
   'lockspace.needs-fence': {
     area: 'storage',
-    meaning: 'GFS2 has withdrawn on a node, and its journal can only be replayed after a fence.',
     title: ({ resource }) => `lockspace ${resource} is blocked`,
     render: ({ nodes, resets }: Named<'resource' | 'cause'> & Nodes & { resets: readonly Advice[] }) => ({
       ends: [`${nodes.join(', ')} is reset`, manual(advise`to continue now, ${joined(resets, '. Then ')}`)],
@@ -397,7 +362,6 @@ export const WAITS = {
   'cluster.maintenance': {
     severity: 'warning',
     area: 'services',
-    meaning: 'The cluster is in maintenance mode.',
     render: ({ who }: Named<'who'>) => ({
       summary: `the cluster is in maintenance mode${requestedBy(who)}; services are not monitored or recovered`,
       ends: [toRun(picket('maintenance', 'off'))],
@@ -406,7 +370,6 @@ export const WAITS = {
   'shutdown.running': {
     severity: 'warning',
     area: 'services',
-    meaning: '`picket shutdown` is stopping all services.',
     render: ({ who, poweroff }: Named<'who'> & { poweroff: boolean }) => ({
       summary: `the cluster is being ${poweroff ? 'powered off' : 'shut down'}${by(who)}`,
       ends: [advise`all services have stopped`],
@@ -415,7 +378,6 @@ export const WAITS = {
   'cluster.locked': {
     severity: 'warning',
     area: 'services',
-    meaning: 'The cluster is locked and starts no services.',
     render: ({ who }: Named<'who'>) => ({
       summary: `the cluster is locked${by(who)}; no services are started`,
       ends: [toRun(picket('unlock'))],
@@ -424,7 +386,6 @@ export const WAITS = {
   'standby.draining': {
     severity: 'warning',
     area: 'services',
-    meaning: 'Services are moving off a node in standby.',
     render: ({ node, ids, left }: Named<'node'> & { ids: readonly string[]; left?: string | undefined }) => ({
       summary: `${node} is in standby; waiting for ${ids.join(', ')} to move${left === undefined ? '' : `; expected time left: ${left}`}`,
       ends: [
@@ -435,7 +396,6 @@ export const WAITS = {
   'standby.blocked': {
     severity: 'warning',
     area: 'services',
-    meaning: 'A service cannot move off a node in standby.',
     render: ({ node, id, cause, end }: Named<'node' | 'id' | 'cause'> & { end: Ending }) => ({
       summary: `${id} cannot move off ${node}, which is in standby: ${cause}`,
       ends: [end],
@@ -444,8 +404,6 @@ export const WAITS = {
   'drbd.rechecking': {
     severity: 'info',
     area: 'storage',
-    meaning:
-      'A comparison of DRBD copies has found a difference that may be temporary. It prevents moves and reboots.',
     render: ({ resource }: Named<'resource'>) => ({
       summary: `the copies of DRBD ${resource} differed in the last comparison, which prevents moves and reboots`,
       ends: [
@@ -456,7 +414,6 @@ export const WAITS = {
   'return.pending': {
     severity: 'warning',
     area: 'services',
-    meaning: 'A guest is waiting to migrate back to a node whose standby has ended.',
     render: ({ service, node, cause }: Named<'service' | 'node'> & { cause: string | undefined }) => ({
       summary: `${service} is waiting to migrate back to ${node}${cause === undefined ? '' : `: ${cause}`}`,
       ends: [
@@ -468,7 +425,6 @@ export const WAITS = {
   'return.failed': {
     severity: 'warning',
     area: 'services',
-    meaning: 'A guest repeatedly failed to migrate back after a standby, and keeps running where it is.',
     render: ({ service, node, cause }: Named<'service' | 'node' | 'cause'>) => ({
       summary: `${service} could not migrate back to ${node}: ${cause}`,
       ends: [manual(advise`to retry, run: ${picket('migrate', service, node)}`), manual(cancelReturns(node))],
@@ -477,7 +433,6 @@ export const WAITS = {
   'reboot.pending': {
     severity: 'warning',
     area: 'services',
-    meaning: 'A node will be rebooted or reset once its services have moved.',
     /** `cause`: why a reset is required; undefined for a reboot. */
     render({ node, who, cause, reset }: Named<'node' | 'who'> & { cause: string | undefined } & Reset) {
       const fence = advise`another node then fences it. To fence it now, with its services still running, ${reset}`;
@@ -495,7 +450,6 @@ export const WAITS = {
   'reboot.postponed': {
     severity: 'warning',
     area: 'services',
-    meaning: 'A service with `on_stop_failure="fence"` has failed, but its node cannot be fenced safely.',
     render: ({ node, cause }: Named<'node' | 'cause'>) => ({
       summary: `reset of ${node} after a failed stop is postponed: ${cause}`,
       ends: [
@@ -506,7 +460,6 @@ export const WAITS = {
   'reboot.running': {
     severity: 'warning',
     area: 'services',
-    meaning: 'A node is rebooting or being reset.',
     render: ({ node, who, isReset }: Reboot) => ({
       summary: `${node} is ${isReset ? 'being reset' : 'rebooting'}${requestedBy(who)}`,
       ends: [
@@ -517,7 +470,6 @@ export const WAITS = {
   'reboot.failed': {
     severity: 'warning',
     area: 'services',
-    meaning: 'A reboot or reset was aborted.',
     render({ node, who, isReset, cause, reset }: Reboot & Named<'cause'> & Reset) {
       const retry = isReset ? advise`to retry, ${reset}` : advise`to retry, run: ${picket('reboot', node)}`;
       return {
@@ -529,7 +481,6 @@ export const WAITS = {
   'reboot.rolling': {
     severity: 'warning',
     area: 'services',
-    meaning: 'All nodes are being rebooted, one at a time.',
     render: ({ who, cause, remaining }: Rolling) => ({
       summary: `a rolling reboot is in progress${requestedBy(who)}: ${cause}${notRebooted(remaining)}`,
       ends: [
@@ -541,7 +492,6 @@ export const WAITS = {
   'reboot.rolling-failed': {
     severity: 'warning',
     area: 'services',
-    meaning: 'A rolling reboot stopped at a problem.',
     render: ({ who, cause, remaining }: Rolling) => ({
       summary: `the rolling reboot${requestedBy(who)} has stopped: ${cause}${notRebooted(remaining)}`,
       ends: [
@@ -555,7 +505,6 @@ export const WAITS = {
   'drill.running': {
     severity: 'warning',
     area: 'fencing',
-    meaning: 'A fencing drill is in progress.',
     render: ({ node, who, isDrained, watchdog }: Drill & { isDrained: boolean }) => ({
       summary: `${node} is being ${isDrained ? (watchdog ? 'reset' : 'power-cycled') : 'drained'} for a ${watchdog ? 'watchdog' : 'fencing'} drill${requestedBy(who)}`,
       ends: [
@@ -568,7 +517,6 @@ export const WAITS = {
   'drill.failed': {
     severity: 'warning',
     area: 'fencing',
-    meaning: 'A fencing drill was aborted.',
     render: ({ node, who, cause, watchdog }: Drill & Named<'cause'>) => ({
       summary: `drill of ${node}${requestedBy(who)} was aborted: ${cause}`,
       ends: [
@@ -582,7 +530,6 @@ export const WAITS = {
   'command.running': {
     severity: 'info',
     area: 'services',
-    meaning: 'A service command is in progress.',
     render: ({ command, state, end }: Named<'command' | 'state'> & { end: Advice }) => ({
       summary: `${command} is in progress${state}`,
       ends: [end],
@@ -591,7 +538,6 @@ export const WAITS = {
   'command.queued': {
     severity: 'info',
     area: 'services',
-    meaning: 'A service command waits for an earlier one.',
     render: ({ command, state, after }: Named<'command' | 'state'> & { after: string | undefined }) => ({
       summary: `${command} is queued${state}`,
       ends: [after === undefined ? 'the earlier commands have finished' : `${after} has finished`],
@@ -600,7 +546,6 @@ export const WAITS = {
   'command.forwarded': {
     severity: 'info',
     area: 'services',
-    meaning: 'A service command was forwarded to the coordinator.',
     render: ({ command }: Named<'command'>) => ({
       summary: `${command} was forwarded to the coordinator`,
       ends: ['the coordinator responds. For details, run picket status on the coordinator'],
@@ -608,7 +553,6 @@ export const WAITS = {
   },
   'service.no-node': {
     area: 'services',
-    meaning: 'No node can run a service.',
     title: ({ service }) => `no node can run ${service}`,
     render(
       facts: Retry &
@@ -635,13 +579,11 @@ export const WAITS = {
   },
   'service.start-failed': {
     area: 'services',
-    meaning: 'A service failed to start and is retried.',
     title: ({ service }) => `${service} failed to start`,
     render: (facts: Retry & Named<'cause'>) => ({ ends: retryStart(facts) }),
   },
   'service.flapping': {
     area: 'services',
-    meaning: 'A service starts but fails repeatedly.',
     title: ({ service }) => `${service} keeps failing`,
     render({ service, move }: Named<'service' | 'cause'> & { move: readonly Advice[] }) {
       const remedies = [
@@ -656,7 +598,6 @@ export const WAITS = {
   },
   'service.dependency-off': {
     area: 'services',
-    meaning: 'A service depends on one that an operator has disabled or stopped.',
     render: ({ service, ids, cause }: Named<'service' | 'cause'> & { ids: readonly string[] }) => ({
       summary: `${service} cannot start because it depends on ${ids.join(' and ')} (${cause})`,
       ends: [
@@ -672,8 +613,6 @@ export const WAITS = {
   'service.start-delayed': {
     severity: 'info',
     area: 'services',
-    meaning:
-      'A start or a migration waits until no other node runs the service, or until other services have yielded.',
     render: ({ service, cause }: Named<'service' | 'cause'>) => ({
       summary: `${service} is ${cause}`,
       ends: ['Picket has verified that no other node is running it, and that no service must yield to it'],
@@ -682,7 +621,6 @@ export const WAITS = {
   'service.stop-delayed': {
     severity: 'info',
     area: 'services',
-    meaning: 'A stop waits for the services that depend on this one.',
     render: ({ service, cause, remedies }: Named<'service' | 'cause'> & { remedies: readonly Advice[] }) => ({
       summary: `${service} ${cause}`,
       ends: [joined([advise`the services that depend on it have stopped`, ...remedies], '; ')],
@@ -690,7 +628,6 @@ export const WAITS = {
   },
   'service.undecided': {
     area: 'services',
-    meaning: 'Services have not started, and only the coordinator has the reason.',
     render: ({ node, ids }: Named<'node'> & { ids: readonly string[] }) => ({
       summary: `waiting to start ${ids.join(', ')}`,
       ends: [
@@ -700,8 +637,6 @@ export const WAITS = {
   },
   'service.explained': {
     area: 'services',
-    meaning:
-      "The coordinator's reason, which `picket status` and the web page show in place of `service.undecided`.",
     render: ({ service, cause, isPlaced }: Named<'service' | 'cause'> & { isPlaced: boolean }) => ({
       summary: isPlaced ? `${service} ${cause}` : `no node can run ${service}: ${cause}`,
       ends: [advise`the cause is resolved. For details on each node, run: ${picket('explain', service)}`],
@@ -710,7 +645,6 @@ export const WAITS = {
   'migration.running': {
     severity: 'info',
     area: 'services',
-    meaning: 'A live migration is in progress.',
     render({
       service,
       from,
@@ -741,7 +675,6 @@ export const WAITS = {
   'migration.no-target': {
     severity: 'info',
     area: 'services',
-    meaning: 'A guest on a leaving node waits for a node to migrate to.',
     render: ({ id, node }: Named<'id' | 'node'>) => ({
       summary: `${id} must migrate off ${node}, but no other node can accept it`,
       ends: ['another node can accept it; otherwise it is stopped, and restarted when a node is available'],
@@ -749,7 +682,6 @@ export const WAITS = {
   },
   'quorum.lost': {
     area: 'quorum',
-    meaning: 'The node has no quorum and applies its policy for that case.',
     render: ({ cause, effect, lacksWitness }: Named<'cause' | 'effect'> & { lacksWitness?: boolean }) => ({
       summary: `quorum lost (${cause}): ${effect}`,
       ends: ['enough nodes are connected again', ...(lacksWitness ? WITNESS_REMEDIES : [])],
@@ -757,8 +689,6 @@ export const WAITS = {
   },
   'quorum.waivable': {
     area: 'quorum',
-    meaning:
-      "Too many nodes are missing for quorum. An operator's confirmation of all of them replaces their votes.",
     render: ({ nodes, premise }: Named<'premise'> & Nodes) => ({
       summary: `no services start without ${listed(nodes)}`,
       ends: [
@@ -772,7 +702,6 @@ export const WAITS = {
   },
   'witness.vote-pending': {
     area: 'quorum',
-    meaning: 'The node needs the vote of the witness.',
     render: ({ address, cause, isReachable }: Named<'address' | 'cause'> & { isReachable: boolean }) => ({
       summary: `waiting for the vote of the witness (${address}): ${cause}`,
       ends: [
@@ -784,7 +713,6 @@ export const WAITS = {
   'operation.running': {
     severity: 'info',
     area: 'daemon',
-    meaning: 'A command that excludes other long operations is running.',
     render: ({ summary, who, node, pid }: Named<'summary' | 'who' | 'node'> & { pid: number }) => ({
       summary: `${summary}${requestedBy(who)}`,
       ends: [`the command exits (process ${pid} on ${node})`],
@@ -792,7 +720,6 @@ export const WAITS = {
   },
   'config.conflict': {
     area: 'cluster.xml',
-    meaning: 'The nodes cannot agree on a first version of cluster.xml.',
     title: () => 'the nodes have not agreed on a cluster.xml',
     impact: () => 'no services are started',
     render: ({ end }: { end: Advice }) => ({ ends: [end] }),
@@ -800,7 +727,6 @@ export const WAITS = {
   'config.rollout': {
     severity: 'info',
     area: 'cluster.xml',
-    meaning: 'A new version adds, removes or changes a service.',
     render: ({ id, change, version, end }: Named<'id' | 'change'> & { version: number; end: Ending }) => ({
       summary: `${id} is ${change} by cluster.xml version ${version}`,
       ends: [end],
@@ -809,7 +735,6 @@ export const WAITS = {
   'config.blocked': {
     severity: 'warning',
     area: 'cluster.xml',
-    meaning: 'A new version is not applied to a service, because its guest did not shut down.',
     render: ({ id, version, cause, end }: Named<'id' | 'cause'> & { version: number; end: Ending }) => ({
       summary: `cluster.xml version ${version} is not applied to ${id}: ${cause}`,
       ends: [end],
@@ -818,7 +743,6 @@ export const WAITS = {
   'guest.booting': {
     severity: 'info',
     area: 'guests',
-    meaning: 'A start waits for the first response to the liveness check of a guest.',
     render: ({ service, node, checks }: Named<'service' | 'node'> & { checks: readonly string[] }) => ({
       summary: `${service} is booting on ${node}; waiting for its liveness check (${checks.join(', ')})`,
       ends: ['the guest responds, or boot_timeout expires'],
@@ -827,7 +751,6 @@ export const WAITS = {
   'guest.inspecting': {
     severity: 'info',
     area: 'guests',
-    meaning: 'A `picket guest` command is querying libvirt on all members.',
     render: ({ added }: { added?: Named<'name' | 'who'> | undefined }) => ({
       summary:
         added === undefined
@@ -838,7 +761,6 @@ export const WAITS = {
   },
   'legacy.wait': {
     area: 'daemon',
-    meaning: 'A wait that an older version of Picket reported as text.',
     render: ({ cause }: Named<'cause'>) => ({ summary: cause, ends: [] }),
   },
 } as const satisfies Record<string, Definition>;

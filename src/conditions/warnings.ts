@@ -1,4 +1,4 @@
-/** The catalog of warnings, from which `npm run reference` generates docs/conditions.md. */
+/** The catalog of warnings. */
 import { took } from '#src/base/elapsed-time.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
@@ -57,7 +57,6 @@ export const WARNINGS = {
   ...HOST_FAULTS,
   'daemon.restarting': {
     area: 'daemon',
-    meaning: 'picketd exits repeatedly and is restarted.',
     title: ({ node }) => `picketd keeps restarting on ${node}`,
     render: ({ node, count }: Named<'node'> & { count: number }) => ({
       cause: `it has exited ${count} times`,
@@ -67,8 +66,6 @@ export const WARNINGS = {
   },
   'daemon.core-only': {
     area: 'daemon',
-    meaning:
-      'picketd has crashed repeatedly, and runs without its reporting features, except alerts and notifications.',
     title: ({ node }) => `picketd runs only its core on ${node}`,
     impact: () => 'failover and alerts work, but this node has no detailed status, doctor or backup tracking',
     render: ({ node }: Named<'node'>) => ({
@@ -80,8 +77,6 @@ export const WARNINGS = {
   },
   'reporting.failed': {
     area: 'daemon',
-    meaning:
-      'A reporting feature has failed, and has not yet run for five minutes since its automatic restart.',
     render: ({ node, feature, cause }: Named<'node' | 'resource' | 'feature' | 'cause'>) => ({
       summary: `${feature} failed on ${node} (${cause}), and is restarted automatically; failover is not affected`,
       remedies: [
@@ -91,7 +86,6 @@ export const WARNINGS = {
   },
   'status.incomplete': {
     area: 'daemon',
-    meaning: 'The detailed status is unavailable, so other warnings, waits and fences are missing.',
     render: ({ node }: Named<'node'>) => ({
       summary: `the detailed status is unavailable on ${node}, so other problems may be missing here`,
       remedies: [
@@ -102,7 +96,6 @@ export const WARNINGS = {
   'daemon.not-real-time': {
     severity: 'warning',
     area: 'daemon',
-    meaning: 'picketd requested real-time scheduling and did not get it.',
     render: ({ cause }: Named<'cause'>) => ({
       summary: `picketd runs without real-time scheduling, so CPU pressure can get its node fenced (${cause})`,
       remedies: [
@@ -113,7 +106,6 @@ export const WARNINGS = {
   'daemon.stalled': {
     severity: 'warning',
     area: 'daemon',
-    meaning: 'The host or its daemon stalled within the last hour.',
     title: ({ node }) => `${node} stalled and has recovered`,
     render: ({ node, ms, deadtime }: Named<'node'> & { ms: Millis; deadtime: Millis }) => ({
       cause: `the host or its daemon was unresponsive for ${took(ms)}; a node can be fenced after ${took(deadtime)} (deadtime)`,
@@ -124,12 +116,10 @@ export const WARNINGS = {
   },
   'metrics.bad-address': {
     area: 'daemon',
-    meaning: 'The address for the metrics is invalid.',
     render: causeOnly,
   },
   'alert.failed': {
     area: 'daemon',
-    meaning: "An alert or the ping of a dead man's switch cannot be delivered, and is retried.",
     render: (facts: Named<'node' | 'resource' | 'target' | 'cause' | 'remedy'>) => ({
       summary: `${facts.node} cannot deliver to the alert target ${facts.target}: ${facts.cause}`,
       remedies: [advise`${facts.remedy}, then run: ${run(facts.node, 'picket', 'notify', 'test')}`],
@@ -137,26 +127,21 @@ export const WARNINGS = {
   },
   'notify.failed': {
     area: 'daemon',
-    meaning: 'A notification program or webhook fails.',
     render: ({ target, cause, dropped }: Named<'target' | 'cause'> & { dropped: number }) => ({
       summary: `cannot notify ${target}: ${cause}; ${dropped} ${dropped === 1 ? 'event was' : 'events were'} not delivered`,
     }),
   },
   'node.unreadable': {
     area: 'daemon',
-    meaning:
-      'A node is alive but cannot join: its cluster name or version differs, or packets pass one way only.',
     render: cannotJoin,
   },
   'node.other-key': {
     area: 'key file',
-    meaning: 'A node is alive but uses another key.',
     render: cannotJoin,
   },
   'key.rotation-unfinished': {
     severity: 'warning',
     area: 'key file',
-    meaning: '`picket key rotate` was interrupted.',
     render: ({ node }: Named<'node'>) => ({
       summary: `a key rotation is unfinished, and ${node} still accepts the old key`,
       remedies: [advise`to finish it, run: ${picket('key', 'rotate')}`],
@@ -165,7 +150,6 @@ export const WARNINGS = {
   'fence.device-failed': {
     severity: 'warning',
     area: 'fencing',
-    meaning: 'The periodic check of a fence device fails.',
     render(
       facts: Named<'node' | 'device' | 'cause' | 'from'> & {
         canTest: boolean;
@@ -195,7 +179,6 @@ export const WARNINGS = {
   'fence.false-proof': {
     severity: 'critical',
     area: 'fencing',
-    meaning: 'A node is recorded as off but still sends heartbeats.',
     title: ({ node }) => `${node} is recorded as off but still sends heartbeats`,
     impact: () => 'its services may have run twice, and no services are started until it is off',
     render: ({ node }: Named<'node' | 'cause'>) => ({
@@ -207,7 +190,6 @@ export const WARNINGS = {
   'fence.recent-false-proof': {
     severity: 'warning',
     area: 'fencing',
-    meaning: 'Within the last 24 hours, a node kept running after it was recorded as off.',
     title: ({ node }) => `the services that failed over from ${node} may have run twice`,
     render: ({ node }: Named<'node'>) => ({
       cause: `${node} kept running after a fence or a confirmation that it was off`,
@@ -219,8 +201,6 @@ export const WARNINGS = {
   'fence.ran-twice': {
     severity: 'critical',
     area: 'fencing',
-    meaning:
-      'Services kept running on this node while it was recorded as off, and have not been restarted since.',
     title: ({ node }) => `services on ${node} may have run twice`,
     impact: ({ node }) => `the copies on ${node} may be outdated, and can corrupt their data`,
     render: ({ node, by, services }: Named<'node' | 'by'> & { services: readonly string[] }) => ({
@@ -233,8 +213,6 @@ export const WARNINGS = {
   'fence.recorded-off': {
     severity: 'critical',
     area: 'fencing',
-    meaning:
-      'The cluster has recorded this node as off, so its services may also be running on another node.',
     title: ({ node }) => `${node} is recorded as off but is still running`,
     impact: ({ node }) =>
       `${node} pauses its guests, stops its other services, and cannot rejoin until it reboots`,
@@ -247,7 +225,6 @@ export const WARNINGS = {
   },
   'watchdog.blocked': {
     area: 'fencing',
-    meaning: 'A write to the watchdog does not complete, so the watchdog may reset the node.',
     render: ({ path, timeout, isBmc }: Named<'path' | 'timeout'> & { readonly isBmc: boolean }) => ({
       summary: `${isBmc ? 'the BMC' : 'the driver'} does not accept the feedings of ${path}, so the watchdog may reset this node ${timeout} after the last one`,
       remedies: [
@@ -260,7 +237,6 @@ export const WARNINGS = {
   'watchdog.bmc-resets': {
     severity: 'warning',
     area: 'fencing',
-    meaning: 'cluster.xml has `<bmc_timer>`, but the BMC timer is still the watchdog of the node.',
     render: (_: object) => ({
       summary: 'the BMC timer can still reset this node, because ipmi_watchdog provides its watchdog',
       remedies: [
@@ -270,7 +246,6 @@ export const WARNINGS = {
   },
   'watchdog.depends-on-bmc': {
     area: 'fencing',
-    meaning: 'The watchdog stops when the BMC restarts, so the fence method `self` is not used.',
     render: (_: object) => ({
       summary: 'the fence method "self" cannot be used with ipmi_watchdog, which stops if the BMC restarts',
       remedies: [
@@ -281,7 +256,6 @@ export const WARNINGS = {
   'watchdog.untested': {
     severity: 'warning',
     area: 'fencing',
-    meaning: 'The watchdog of a node has never been tested, so its fence method `self` is not used.',
     render: ({ node }: Named<'node'>) => ({
       summary: `the watchdog of ${node} has not been tested, so the fence method "self" is not used`,
       remedies: [advise`to drain ${node} and test a real reset, run: ${picket('drill', node, '--watchdog')}`],
@@ -290,7 +264,6 @@ export const WARNINGS = {
   'watchdog.drill-failed': {
     severity: 'warning',
     area: 'fencing',
-    meaning: 'The watchdog did not reset its host in a drill, so the fence method `self` is not used.',
     render: ({ node, isFenceMethod }: Named<'node'> & { readonly isFenceMethod: boolean }) => ({
       summary: `the watchdog did not reset ${node} in a drill${isFenceMethod ? ', so the fence method "self" is not used' : ''}`,
       remedies: [advise`${REPAIR_WATCHDOG}. Then run: ${picket('drill', node, '--watchdog')}`],
@@ -299,7 +272,6 @@ export const WARNINGS = {
   'watchdog.no-software-reset': {
     severity: 'warning',
     area: 'fencing',
-    meaning: 'The process that resets this node if its watchdog never fires cannot run.',
     title: () => 'this node cannot reset itself if its watchdog fails',
     render: (_: Named<'cause'>) => ({
       remedies: [advise`verify that /proc/sysrq-trigger exists, and that picket.service may write to it`],
@@ -308,7 +280,6 @@ export const WARNINGS = {
   'watchdog.no-keeper': {
     severity: 'warning',
     area: 'fencing',
-    meaning: "The process that renews the watchdog's lease without a daemon cannot run.",
     title: () => 'the watchdog will reset this node if its daemon fails, even if no other node can take over',
     render: (_: Named<'cause'>) => ({
       remedies: [advise`verify that /run has free space, and that the package is completely installed`],
@@ -316,20 +287,16 @@ export const WARNINGS = {
   },
   'watchdog.not-armed': {
     area: 'fencing',
-    meaning: 'The configured watchdog is not armed.',
     title: () => 'the watchdog is not armed',
     render: (_: Named<'cause'>) => ({}),
   },
   'watchdog.plain-file': {
     area: 'fencing',
-    meaning: 'The watchdog is a regular file, not a device.',
     render: (_: object) => ({ summary: 'the watchdog is a regular file, so it cannot reset this node' }),
   },
   'watchdog.slow': {
     severity: 'warning',
     area: 'fencing',
-    meaning:
-      'The BMC timer is slow to accept feedings, so the peer cannot use it to shorten the fence delay.',
     render: ({ duration }: Named<'duration'>) => ({
       summary: `the BMC timer is slow: a feeding took ${duration}, so the peer waits for the full fence delay if this node fails`,
       remedies: [
@@ -340,7 +307,6 @@ export const WARNINGS = {
   'watchdog.pretimeout': {
     severity: 'warning',
     area: 'fencing',
-    meaning: 'The watchdog has a pretimeout that could not be cleared, because it cannot be stopped.',
     render: ({ time }: Named<'time'>) => ({
       summary: `the watchdog's pretimeout can panic this host ${time} before the timeout`,
       remedies: [
@@ -351,7 +317,6 @@ export const WARNINGS = {
   'watchdog.softdog': {
     severity: 'warning',
     area: 'fencing',
-    meaning: 'The fence method `self` relies on `softdog`, which may not reset a host whose kernel hangs.',
     render: (_: object) => ({
       summary: 'the watchdog is softdog, which fails together with the kernel',
       remedies: [
@@ -361,7 +326,6 @@ export const WARNINGS = {
   },
   'watchdog.stops-on-crash': {
     area: 'fencing',
-    meaning: 'The driver stops the watchdog when the daemon crashes, so the fence method `self` is not used.',
     render: (_: object) => ({
       summary: 'the fence method "self" cannot be used, because the watchdog stops if picketd crashes',
       remedies: [advise`use a watchdog that lists MAGICCLOSE in wdctl, or load its driver with nowayout=1`],
@@ -370,8 +334,6 @@ export const WARNINGS = {
   'watchdog.timer-in-use': {
     severity: 'warning',
     area: 'fencing',
-    meaning:
-      'Another program or the firmware runs the BMC timer with an action, so `<bmc_timer>` is not used.',
     render: (_: object) => ({
       summary:
         'another program or the firmware uses the BMC timer as a watchdog, so a crash of this node is detected only after deadtime',
@@ -383,8 +345,6 @@ export const WARNINGS = {
   'watchdog.timer-not-fed': {
     severity: 'warning',
     area: 'fencing',
-    meaning:
-      'The timer of `<bmc_timer>` cannot be fed. The host is not reset, but its crash is detected later.',
     render: ({ cause, isMissing }: Named<'cause'> & { readonly isMissing: boolean }) => ({
       summary: `cannot feed the BMC timer, so a crash of this node is detected only after deadtime: ${cause}`,
       remedies: [
@@ -396,14 +356,12 @@ export const WARNINGS = {
   },
   'watchdog.timeout-differs': {
     area: 'fencing',
-    meaning: 'A changed watchdog timeout or lease only applies after a reboot.',
     render: ({ active, configured }: Named<'active' | 'configured'>) => ({
       summary: `the watchdog timeout is ${active}, not the configured ${configured}; the new timeout applies after a reboot`,
     }),
   },
   'disk.low': {
     area: 'disk',
-    meaning: 'The disk that holds the state directory is full or nearly full.',
     render: ({ node, path, isFull, find }: Named<'node' | 'path'> & { isFull: boolean; find: Step }) => ({
       summary: `the disk that holds ${path} is ${isFull ? `full, so services may fail to start on ${node}` : `nearly full on ${node}`}`,
       remedies: [
@@ -413,12 +371,10 @@ export const WARNINGS = {
   },
   'ledger.damaged': {
     area: 'disk',
-    meaning: 'The stored ledger could not be loaded at startup.',
     render: causeOnly,
   },
   'ledger.record-invalid': {
     area: 'disk',
-    meaning: 'A ledger record is damaged or in a newer format, so it is not used as a proof.',
     render: ({ key, field, repair }: Named<'key' | 'field' | 'repair'>) => ({
       summary: `the ledger record ${key} is invalid${field === '' ? '' : ` (field ${field})`}`,
       remedies: [advise`if a newer version of Picket wrote it, upgrade all nodes. Otherwise ${repair}`],
@@ -426,20 +382,17 @@ export const WARNINGS = {
   },
   'ledger.write-failed': {
     area: 'disk',
-    meaning: 'A node cannot write its ledger.',
     title: ({ node }) => `${node} cannot write the cluster state to disk`,
     render: ({ node }: Named<'node' | 'cause'>) => ({ remedies: [freeSpaceAdvice(node)] }),
   },
   'journal.write-failed': {
     area: 'disk',
-    meaning: 'The node cannot record resource operations, so it starts no services.',
     title: () => 'cannot record resource operations on disk',
     impact: ({ node = 'this node' }) => `no services start on ${node}`,
     render: (_: Named<'cause'>) => ({}),
   },
   'drbd.resume-failed': {
     area: 'storage',
-    meaning: 'The I/O of a DRBD resource could not be resumed.',
     render: ({ node, resource, proof, cause }: Named<'node' | 'resource' | 'proof' | 'cause'>) => ({
       summary: `DRBD ${resource} is still suspended although ${proof}: ${cause}. Correct the error, then run: drbdadm resume-io ${resource}`,
       action: run(node, 'drbdadm', 'resume-io', resource),
@@ -447,7 +400,6 @@ export const WARNINGS = {
   },
   'drbd.handler-failed': {
     area: 'storage',
-    meaning: 'DRBD needed a fence, but its fence-peer handler did not contact picketd.',
     render: ({ node, resource }: Named<'node' | 'resource'>) => ({
       summary: `DRBD's fence-peer handler did not contact picketd for ${resource} on ${node}, so ${node} cannot promote ${resource} without its peer`,
       remedies: [
@@ -457,8 +409,6 @@ export const WARNINGS = {
   },
   'drbd.copy-unusable': {
     area: 'storage',
-    meaning:
-      "A node's copy of a DRBD resource is missing, has no disk, is disconnected, or is being resynced.",
     render({
       service,
       node,
@@ -506,17 +456,14 @@ export const WARNINGS = {
   'drbd.disk-hung': {
     severity: 'critical',
     area: 'storage',
-    meaning: 'A disk under DRBD has completed none of its requests for 20 s.',
     render: hungDisk,
   },
   'drbd.disk-slow': {
     area: 'storage',
-    meaning: 'A disk under DRBD has been extremely slow for a minute, with almost no throughput.',
     render: slowDisk,
   },
   'drbd.split-brain': {
     area: 'storage',
-    meaning: 'Both copies of a DRBD resource were used separately.',
     render({
       resource,
       cause,
@@ -552,13 +499,11 @@ export const WARNINGS = {
   },
   'lockspace.manager-failed': {
     area: 'storage',
-    meaning: "The kernel's lock manager could not be set up.",
     title: () => 'cannot set up the lock manager',
     render: (_: Named<'cause'>) => ({}),
   },
   'resource.degraded': {
     area: 'services',
-    meaning: 'A resource is running but degraded, for example during a DRBD resync.',
     render: ({
       service,
       resource,
@@ -570,20 +515,16 @@ export const WARNINGS = {
   },
   'resource.not-ready': {
     area: 'services',
-    meaning: 'A prerequisite of a resource could not be set up on this node.',
     title: ({ service, resource, node = 'this node' }) =>
       `${resource === service ? resource : `${resource} of ${service}`} is not ready on ${node}`,
     render: (_: Named<'service' | 'resource' | 'cause'>) => ({}),
   },
   'service.host-unfit': {
     area: 'services',
-    meaning: 'This host lacks something that a service requires.',
     render: ({ service, cause }: Named<'service' | 'cause'>) => ({ summary: `${service}: ${cause}` }),
   },
   'service.requirement-missing': {
     area: 'services',
-    meaning:
-      'A running service could not fail over to this node, which lacks a unit, program, file, device or interface.',
     render: ({ services, node, cause, fix }: Named<'services' | 'node' | 'cause'> & { fix: Advice }) => ({
       summary: `${services} cannot start on ${node}: ${cause}`,
       remedies: [fix],
@@ -591,7 +532,6 @@ export const WARNINGS = {
   },
   'service.stop-failed': {
     area: 'services',
-    meaning: 'A service could not be stopped after the node lost quorum.',
     title: ({ service }) => `${service} could not be stopped after quorum was lost`,
     impact: ({ node = 'this node' }) => `it may still be running on ${node}`,
     render: (_: Named<'service' | 'cause'>) => ({}),
@@ -599,7 +539,6 @@ export const WARNINGS = {
   'service.frozen': {
     severity: 'warning',
     area: 'services',
-    meaning: 'An operator has frozen services.',
     render: ({ ids, who }: Named<'who'> & { ids: readonly string[] }) => ({
       summary: `${ids.join(', ')} ${ids.length === 1 ? 'is' : 'are'} frozen${by(who)}; a frozen service is not monitored, restarted or moved, and may be down`,
       remedies: [
@@ -613,7 +552,6 @@ export const WARNINGS = {
   'power.not-restored': {
     severity: 'warning',
     area: 'fencing',
-    meaning: 'A fenced node could not be powered on again.',
     title: ({ node }) => `${node} could not be powered on after it was fenced`,
     render: ({ node }: Named<'node' | 'cause'>) => ({
       remedies: [advise`power on ${node} with its BMC or power button`],
@@ -622,7 +560,6 @@ export const WARNINGS = {
   'node.standby': {
     severity: 'warning',
     area: 'services',
-    meaning: 'A node is in standby and takes no services.',
     render: ({ node, who }: Named<'node' | 'who'>) => ({
       summary: `${node} was put in standby${by(who)} and accepts no services, even if another node fails`,
       remedies: [advise`to end the standby, run: ${picket('online', node)}`],
@@ -630,7 +567,6 @@ export const WARNINGS = {
   },
   'link.no-carrier': {
     area: 'links',
-    meaning: 'The interface of a heartbeat link has no carrier.',
     render({ description, host, address }: Link & Named<'host' | 'address'>) {
       const part = `the cable and the switch port of ${host}`;
       const check = whenRepaired(
@@ -647,18 +583,15 @@ export const WARNINGS = {
   },
   'link.one-way': {
     area: 'links',
-    meaning: 'Heartbeats pass in one direction only.',
     render: blockedLink,
   },
   'link.mtu': {
     area: 'links',
-    meaning: 'Heartbeats pass, but larger packets do not.',
     // 1472 bytes is the largest ping payload that fits into a packet of 1500 bytes.
     render: (facts: Route) => pingLink(facts, 'the MTU of the switch', ['-M', 'do', '-s', '1472']),
   },
   'link.unbound': {
     area: 'links',
-    meaning: 'The node cannot bind its address on a heartbeat link.',
     render: ({ description, node }: Link & Named<'node'>) => ({
       summary: description,
       remedies: [advise`check the addresses on ${node}: ${run(node, 'ip', '-brief', 'address')}`],
@@ -666,13 +599,10 @@ export const WARNINGS = {
   },
   'link.down': {
     area: 'links',
-    meaning: 'No heartbeats pass on a link.',
     render: blockedLink,
   },
   'link.port-blocked': {
     area: 'links',
-    meaning:
-      'A TCP port of DRBD or the lock manager is blocked. In `picket doctor`, also a port of live migration.',
     render: (
       facts: BlockedPort & { user: string; source: string | undefined; firewall: string | undefined },
     ) => ({
@@ -682,7 +612,6 @@ export const WARNINGS = {
   },
   'link.tcp-blocked': {
     area: 'links',
-    meaning: "Heartbeats pass, but new connections to a node's TCP port fail.",
     render: (facts: BlockedPort & { firewall: string | undefined }) => ({
       cause: cannotConnect(facts),
       summary: `${cannotConnect(facts)}, which nodes need in order to join or rejoin the cluster`,
@@ -691,7 +620,6 @@ export const WARNINGS = {
   },
   'link.udp-rejected': {
     area: 'links',
-    meaning: 'A firewall rejects some of the heartbeats, and passes others as replies.',
     render: (facts: BlockedPort & { firewall: string | undefined }) => ({
       summary: `a firewall rejects some heartbeats from ${facts.from} to ${facts.to} on ${facts.port}/udp, which can get a node fenced`,
       remedies: [allowPort({ ...facts, node: facts.to, protocol: 'udp', source: 'any' })],
@@ -699,7 +627,6 @@ export const WARNINGS = {
   },
   'witness.unreachable': {
     area: 'quorum',
-    meaning: 'The witness does not respond.',
     render: ({ address, ...use }: Named<'address'> & WitnessUse) => ({
       summary: `the witness (${address}) does not respond, so ${withoutWitness(use)}`,
       remedies: [START_WITNESS],
@@ -708,7 +635,6 @@ export const WARNINGS = {
   'witness.cannot-store': {
     severity: 'warning',
     area: 'quorum',
-    meaning: 'The disk of the witness refuses writes or is too slow.',
     render: ({ address, cause, ...use }: Named<'address' | 'cause'> & WitnessUse) => ({
       summary: `the witness (${address}) cannot store its vote (${cause}), so ${withoutWitness(use)}`,
       remedies: [REPAIR_WITNESS_DISK],
@@ -717,8 +643,6 @@ export const WARNINGS = {
   'quorum.waived': {
     severity: 'warning',
     area: 'quorum',
-    meaning:
-      'An operator has made a minority continue, so the other nodes must stay disconnected from power until they can rejoin it.',
     render: ({ nodes, survivors }: { nodes: readonly string[]; survivors: readonly string[] }) => ({
       summary: `the votes of ${listed(nodes)} are waived, and a node that boots without reaching ${listed(survivors)} could start the same services`,
       remedies: [
@@ -729,8 +653,6 @@ export const WARNINGS = {
   'witness.waived': {
     severity: 'warning',
     area: 'quorum',
-    meaning:
-      'An operator has made a node continue without the witness, so its peer must stay disconnected from power.',
     render: ({ node, survivor }: Named<'node'> & { survivor: string }) => ({
       summary: `${node} must stay disconnected from power until ${survivor} has the witness's vote, or it could start the same services`,
       remedies: [
@@ -741,7 +663,6 @@ export const WARNINGS = {
   },
   'ping.failed': {
     area: 'quorum',
-    meaning: 'A ping target does not respond, or ping is not installed.',
     render: ({ target, canPing }: Named<'target'> & { canPing: boolean }) => ({
       summary: canPing
         ? `ping target ${target} does not respond`
@@ -750,24 +671,20 @@ export const WARNINGS = {
   },
   'config.version-differs': {
     area: 'cluster.xml',
-    meaning: 'A peer uses another version of cluster.xml.',
     render: ({ node, version, own }: Named<'node'> & { version: number; own: number }) => ({
       summary: `${node} uses cluster.xml version ${version}, but this node uses version ${own}`,
     }),
   },
   'config.behind': {
     area: 'cluster.xml',
-    meaning: 'The node does not use the applied version yet.',
     render: causeOnly,
   },
   'config.write-failed': {
     area: 'cluster.xml',
-    meaning: 'The local file could not be replaced.',
     render: causeOnly,
   },
   'config.file-invalid': {
     area: 'cluster.xml',
-    meaning: 'The local file is invalid or unreadable.',
     render: ({ node, path, applied, cause }: Named<'node' | 'path' | 'applied' | 'cause'>) => ({
       summary: `${path} on ${node} is ignored, and ${applied} remains active: ${cause}`,
       remedies: [advise`correct the file`, restore(node)],
@@ -775,7 +692,6 @@ export const WARNINGS = {
   },
   'config.file-newer': {
     area: 'cluster.xml',
-    meaning: 'The local file has a higher version that has not been pushed.',
     /** `isLoaded`: the daemon was started with this file, so another restart would change nothing. */
     render({
       node,
@@ -812,7 +728,6 @@ export const WARNINGS = {
   },
   'config.restart-pending': {
     area: 'cluster.xml',
-    meaning: 'The daemon still uses the startup settings of a change that was abandoned.',
     render: ({ node, applied }: Named<'node' | 'applied'>) => ({
       summary: `picketd on ${node} runs with startup settings that differ from the active ${applied}`,
       remedies: [advise`run on ${node}: ${run(node, 'picket', 'restart-daemon')}`],
@@ -820,7 +735,6 @@ export const WARNINGS = {
   },
   'config.file-older': {
     area: 'cluster.xml',
-    meaning: 'The local file has a lower version than the applied one.',
     render: ({ node, path, applied, version }: ConfigFile) => ({
       summary: `${path} on ${node} is outdated: it has version ${version}, but ${applied} is active`,
       remedies: [restore(node)],
@@ -828,7 +742,6 @@ export const WARNINGS = {
   },
   'config.file-differs': {
     area: 'cluster.xml',
-    meaning: 'The local file was changed without raising its version.',
     render({ node, path, applied, digest }: Named<'node' | 'path' | 'applied' | 'digest'>) {
       const apply = whenRepaired('this is the correct file', run(node, 'picket', 'config', 'apply', path));
       const diff = run(node, 'picket', 'config', 'diff', path);
@@ -845,8 +758,6 @@ export const WARNINGS = {
   'backup.failed': {
     severity: 'warning',
     area: 'guests',
-    meaning:
-      'A scheduled backup failed or was interrupted, or a stored one is damaged. No new backup has replaced it yet.',
     title: ({ resource, onlyDamage }) =>
       onlyDamage
         ? `a backup in ${resource} is damaged or missing`
@@ -856,35 +767,30 @@ export const WARNINGS = {
   'backup.misconfigured': {
     severity: 'warning',
     area: 'guests',
-    meaning: 'The target or the schedule of scheduled backups is missing or invalid on a node.',
     title: ({ node }) => `scheduled backups cannot start on ${node}`,
     render: misconfiguredBackup,
   },
   'backup.overdue': {
     severity: 'warning',
     area: 'guests',
-    meaning: 'A schedule has not backed up a guest in time, or its timer no longer runs.',
     title: ({ resource }) => `a scheduled backup to ${resource} is overdue`,
     render: overdueBackup,
   },
   'restore.interrupted': {
     severity: 'critical',
     area: 'guests',
-    meaning: 'A rollback was interrupted after it had taken the guest out of cluster.xml.',
     title: ({ resource }) => `guest ${resource} is down, because its rollback was interrupted`,
     impact: () => 'it cannot start and is not backed up',
     render: interruptedRollback,
   },
   'guest.drbd-unused': {
     area: 'guests',
-    meaning: 'None of the disks of a running guest is on a DRBD resource that its service promotes.',
     render: ({ guest, cause, fix }: Guest & Named<'cause' | 'fix'>) => ({
       summary: `${guest} may lose data in a failover: ${cause}. To fix this, ${fix}`,
     }),
   },
   'guest.host-unfit': {
     area: 'guests',
-    meaning: 'A guest could not start on this node, or would lose state.',
     render: ({
       guest,
       node,
@@ -898,7 +804,6 @@ export const WARNINGS = {
   'guest.image-deleted': {
     severity: 'critical',
     area: 'guests',
-    meaning: 'An image was deleted or replaced while its guest runs, so QEMU holds the only copy.',
     title: ({ service }) => `An image of ${service} was deleted; do not stop the guest`,
     render: (facts: Guest & Named<'service' | 'path'>) => ({
       summary: onlyCopyText(facts),
@@ -907,7 +812,6 @@ export const WARNINGS = {
   },
   'storage.low': {
     area: 'storage',
-    meaning: 'A network file system that holds images of guests is full or nearly full.',
     render: ({ path, isFull }: Named<'path'> & { isFull: boolean }) => ({
       summary: `${path} is ${isFull ? 'full' : 'nearly full'}, and a guest pauses when its image cannot grow`,
       remedies: [advise`free up space on that file system, or extend it`],
@@ -915,7 +819,6 @@ export const WARNINGS = {
   },
   'storage.unavailable': {
     area: 'storage',
-    meaning: 'Storage that guests use hangs or returns errors on a node that runs none of them.',
     title: ({ node }) => `Guest storage is unavailable on ${node}`,
     impact: ({ node }) => `its guests cannot start on ${node} or migrate there`,
     render: ({ node, failed }: DeadStorage) => ({ remedies: [...awaitLease(failed), restoreStorage(node)] }),
@@ -923,7 +826,6 @@ export const WARNINGS = {
   'guest.storage-full': {
     severity: 'critical',
     area: 'storage',
-    meaning: 'QEMU has paused a guest because the storage of one of its disks is full.',
     title: ({ resource, node }) => `The storage of ${resource} on ${node} is full`,
     render: ({
       node,
@@ -939,8 +841,6 @@ export const WARNINGS = {
   'guest.io-fault': {
     severity: 'critical',
     area: 'storage',
-    meaning:
-      'A disk request of a running guest has failed or has been pending for 30 s, or a disk is limited to less than 4 KiB/s.',
     title: ({ node }) => `Disk I/O of guests on ${node} fails or is stalled`,
     render: ({
       node,
@@ -963,8 +863,6 @@ export const WARNINGS = {
   },
   'drbd.copies-differ': {
     area: 'storage',
-    meaning:
-      'The same blocks of a DRBD resource have differed in three consecutive comparisons, or in `picket disk verify`.',
     title: ({ resource }) => `The copies of DRBD ${resource} differ`,
     impact: () =>
       'moves and reboots are refused, because the next resync overwrites these blocks from the Primary',
@@ -978,8 +876,6 @@ export const WARNINGS = {
   'drbd.verify-overdue': {
     severity: 'warning',
     area: 'storage',
-    meaning:
-      'The periodic comparison of DRBD copies fails repeatedly, or has not completed for twice `verify_interval`.',
     title: () => 'The comparison of the DRBD copies is overdue',
     render: ({ resources, error }: { resources: readonly string[]; error: string | undefined }) => ({
       cause: `${firstOf(resources, 5)}: ${error ?? 'no pass has completed in time'}`,
@@ -994,7 +890,6 @@ export const WARNINGS = {
   'guest.stalled': {
     severity: 'critical',
     area: 'storage',
-    meaning: 'The storage of running or starting guests hangs or returns errors.',
     title: ({ node }) => `Guests on ${node} are stalled by their storage`,
     render: ({
       node,
@@ -1019,8 +914,6 @@ export const WARNINGS = {
   'migration.unreachable': {
     severity: 'warning',
     area: 'guests',
-    meaning:
-      'A node cannot reach libvirt or the migration ports on another node, or that node lacks an inserted medium. A failover is not affected.',
     title: ({ node }) => `Live migration from ${node} would fail`,
     impact: ({ node }) => `${node} cannot be drained, and its shutdown would restart its guests`,
     render: ({ fix }: Named<'node' | 'cause'> & { fix: Advice }) => ({ remedies: [fix] }),
@@ -1028,8 +921,6 @@ export const WARNINGS = {
   'migration.unproven': {
     severity: 'warning',
     area: 'guests',
-    meaning:
-      "A guest's last live migration has failed within the last hour, and no check has found the cause.",
     render: ({ service, target, cause }: Named<'node' | 'service' | 'target' | 'cause'>) => ({
       summary: `the last migration of ${service} to ${target} failed: ${cause}`,
       remedies: [advise`correct the cause, then run: ${picket('move', service, target)}`],
@@ -1038,8 +929,6 @@ export const WARNINGS = {
   'migration.cpu-differs': {
     severity: 'warning',
     area: 'guests',
-    meaning:
-      'A running guest has CPU features that another node lacks, so it cannot migrate live to that node.',
     title: ({ node }) => `A guest on ${node} cannot migrate live`,
     impact: () => 'the guest can move to that node only with a restart, as in a failover',
     render: (
@@ -1051,8 +940,6 @@ export const WARNINGS = {
   },
   'network.down': {
     area: 'guests',
-    meaning:
-      'A network that guests use has no uplink, or passes no traffic, on a node that runs none of them.',
     title: ({ node }) => `A guest network is down on ${node}`,
     impact: ({ node }) => `its guests cannot migrate to ${node}, and would be unreachable after a failover`,
     render: (facts: DeadNetwork) => ({
@@ -1062,7 +949,6 @@ export const WARNINGS = {
   },
   'network.doubtful': {
     area: 'guests',
-    meaning: 'Probes do not pass through a network that guests use, but no node is proven to be cut off.',
     title: ({ node }) => `A guest network may be down on ${node}`,
     impact: ({ node }) =>
       `guests may be unreachable on ${node}, and migrate there only if you name it as the target`,
@@ -1074,7 +960,6 @@ export const WARNINGS = {
   'guest.cut-off': {
     severity: 'critical',
     area: 'guests',
-    meaning: 'A network of running guests has no uplink, or passes no traffic.',
     title: ({ node }) => `Guests on ${node} are cut off from their network`,
     render: (facts: DeadNetwork & { guests: readonly string[]; migrates: boolean }) => ({
       cause: `${networkFault(facts)}, which affects ${firstOf(facts.guests, 3)}`,
@@ -1095,7 +980,6 @@ export const WARNINGS = {
   'guest.detached': {
     severity: 'critical',
     area: 'guests',
-    meaning: 'The port of a running guest is not attached to its bridge, and Picket cannot attach it.',
     title: ({ service, node }) => `${service} is disconnected from its bridge on ${node}`,
     render: ({ service, node, bridge, cause }: Named<'service' | 'node' | 'bridge' | 'cause'>) => ({
       cause: `its port was not attached to ${bridge} again: ${cause}`,
@@ -1108,7 +992,6 @@ export const WARNINGS = {
   'guest.port-down': {
     severity: 'critical',
     area: 'guests',
-    meaning: 'The bridge port of a running guest is down.',
     title: ({ service, node }) => `${service} is disconnected from its bridge on ${node}`,
     render: ({ node, device }: Named<'service' | 'node' | 'device'>) => ({
       cause: `its port ${device} is down`,
@@ -1118,7 +1001,6 @@ export const WARNINGS = {
   'guest.port-filtered': {
     severity: 'warning',
     area: 'guests',
-    meaning: 'A filter on the host keeps dropping the traffic that a running guest sends.',
     title: ({ service, node }) => `A filter on ${node} drops the traffic of ${service}`,
     render: ({ node, device }: Named<'service' | 'node' | 'device'>) => ({
       cause: `the guest keeps sending frames through ${device}, but the bridge does not receive them`,
@@ -1131,7 +1013,6 @@ export const WARNINGS = {
   'guest.unresponsive': {
     severity: 'warning',
     area: 'guests',
-    meaning: 'The liveness check of a running guest fails.',
     title: ({ resource, node }) => `${resource} does not respond on ${node}`,
     render: ({ service }: Named<'service' | 'resource' | 'node' | 'cause'>) => ({
       remedies: [
@@ -1144,7 +1025,6 @@ export const WARNINGS = {
   'guest.lock-held': {
     severity: 'critical',
     area: 'guests',
-    meaning: "After a fence, a start waits until the file server releases the fenced node's lock on a disk.",
     title: ({ service, node }) => `${service} is waiting for a disk lock on ${node}`,
     render({ fenced, error, hasLease, schedule }: LockHeld) {
       const rule = hasLease
@@ -1165,13 +1045,11 @@ export const WARNINGS = {
   },
   'guest.password-missing': {
     area: 'guests',
-    meaning: 'No longer raised, because console passwords are copied to all nodes.',
     render: ({ guest, node }: Guest) => ({ summary: `${node} lacks the console password of ${guest}` }),
   },
   'guest.autostart': {
     severity: 'warning',
     area: 'guests',
-    meaning: 'libvirt is configured to start a managed guest when its host boots.',
     title: ({ node }) => `libvirt on ${node} would start a managed guest at boot`,
     impact: () => "only Picket's libvirt hook prevents a second copy after a failover",
     render: ({ node, guests }: Named<'node'> & { guests: readonly string[] }) => ({
@@ -1181,7 +1059,6 @@ export const WARNINGS = {
   },
   'guest.managed-save': {
     area: 'guests',
-    meaning: 'A guest has a managed save image, which Picket never resumes.',
     render: ({ guest, node }: Guest) => ({
       summary: `${guest} has a managed save image on ${node}, which Picket never resumes. To discard it, run: virsh managedsave-remove ${guest}`,
       action: run(node, 'virsh', 'managedsave-remove', guest),
@@ -1189,7 +1066,6 @@ export const WARNINGS = {
   },
   'guest.file-outdated': {
     area: 'guests',
-    meaning: 'The definition file of a guest names outdated disk images.',
     render: ({ guest, path }: Named<'guest' | 'path'>) => ({
       summary: `${path} names outdated disk images, so Picket starts ${guest} from the current ones instead. Update the file to match: virsh domblklist ${guest}`,
     }),
@@ -1197,7 +1073,6 @@ export const WARNINGS = {
   'guest.disk-transient': {
     severity: 'error',
     area: 'guests',
-    meaning: 'A running guest has a writable disk that its definition lacks.',
     render: ({ guest, disk, path }: Named<'guest' | 'disk'> & { path: string | undefined }) => ({
       summary: `Disk ${disk} of ${guest} is not in its definition, and will be missing after a failover or restart. Detach the disk, or add it ${path === undefined ? `with: virsh edit ${guest}` : `to ${path}`}`,
     }),
@@ -1205,7 +1080,6 @@ export const WARNINGS = {
   'disk.conflict': {
     severity: 'critical',
     area: 'storage',
-    meaning: 'Two guests or file systems use one writable disk, or are configured to.',
     title: ({ resource }) => `Disk ${resource} has two users`,
     impact: () => 'two writers corrupt the disk, so Picket starts neither while the other is using it',
     render: ({ stops, fix }: Named<'resource' | 'cause' | 'fix'> & { stops: readonly Step[] }) => ({
@@ -1222,36 +1096,30 @@ export const WARNINGS = {
   'guest.disk-reverted': {
     severity: 'error',
     area: 'guests',
-    meaning: 'The definition of a stopped guest names an earlier image than the one that it last used.',
     render: ({ guest, disk, image }: Named<'guest' | 'disk' | 'image'>) => ({
       summary: `Disk ${disk} of ${guest} was switched back to an earlier image, which may lack the latest writes. Unless that is intended, switch it to ${image} before the guest starts: picket guest edit ${guest}`,
     }),
   },
   'guest.peer-outdated': {
     area: 'guests',
-    meaning: "A peer's version of Picket cannot receive the firmware state of a guest.",
     render: ({ guest, nodes }: Named<'guest'> & { nodes: readonly string[] }) => ({
       summary: `The UEFI variables and TPM state of ${guest} cannot be copied to ${nodes.join(', ')}. Upgrade Picket there`,
     }),
   },
   'guest.conflict': {
     area: 'guests',
-    meaning: 'A conflicting definition of a guest was saved instead of adopted.',
     render: ({ guest, node, path }: Guest & Named<'path'>) => ({
       summary: `A conflicting definition of ${guest} was not adopted, and is saved on ${node} as ${path}. Repeat the changes that you need with picket guest edit ${guest}, then delete that file`,
     }),
   },
   'guest.sync-failed': {
     area: 'guests',
-    meaning: 'The definition or state of a guest could not be synchronized.',
     render: ({ guest, node, cause }: Guest & Named<'cause'>) => ({
       summary: `${guest} on ${node}: ${cause}`,
     }),
   },
   'clock.skew': {
     area: 'clocks',
-    meaning:
-      'The clocks of two nodes differ by 10 s or more, or by 1 s for 30 minutes or during `picket doctor`.',
     render({ node, own, ahead }: Named<'node' | 'own'> & { ahead: Millis }) {
       // Either clock may be wrong, and enabling NTP on both nodes is harmless.
       const steps = [own, node].map((on) => run(on, 'timedatectl', 'set-ntp', 'true'));
@@ -1264,7 +1132,6 @@ export const WARNINGS = {
   'hardware.raid': {
     severity: 'warning',
     area: 'hardware',
-    meaning: 'An md RAID array is degraded, is being rebuilt, or has a failed disk.',
     title: ({ node }) => `${node} has a RAID fault`,
     render(facts: RaidArray) {
       const { node, name, cause, percent } = facts;
@@ -1279,7 +1146,6 @@ export const WARNINGS = {
   'hardware.bond': {
     severity: 'warning',
     area: 'hardware',
-    meaning: 'A member of a network bond is down.',
     title: ({ node }) => `${node} has a degraded network bond`,
     render: ({ node, name }: Named<'node' | 'name' | 'cause'>) => ({
       remedies: [
@@ -1292,27 +1158,23 @@ export const WARNINGS = {
   'hardware.power': {
     severity: 'warning',
     area: 'hardware',
-    meaning: 'The BMC reports a failed power supply, lost input power, or lost redundancy.',
     title: ({ node }) => `${node} has a power supply fault`,
     render: sensorFault('check the power cords and their circuits, and replace any failed power supply'),
   },
   'hardware.fan': {
     severity: 'warning',
     area: 'hardware',
-    meaning: 'The BMC reports a failed fan or lost fan redundancy.',
     title: ({ node }) => `${node} has a fan fault`,
     render: sensorFault('reseat or replace the fan'),
   },
   'hardware.temperature': {
     severity: 'warning',
     area: 'hardware',
-    meaning: 'The BMC reports a critical temperature.',
     title: ({ node }) => `${node} is overheating`,
     render: sensorFault("check the room's cooling, and the server's airflow and fans"),
   },
   'legacy.warning': {
     area: 'daemon',
-    meaning: 'A warning that another version of Picket reported as text.',
     render: causeOnly,
   },
 } as const satisfies Record<string, Definition>;

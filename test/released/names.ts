@@ -1,7 +1,7 @@
 /** Lists the names in Picket's machine-readable output, each as `SUBJECT: NAME`. */
 import { readFileSync } from 'node:fs';
 import { METRICS } from '#src/api/metrics/catalog.ts';
-import { EVENTS } from '#src/conditions/events/catalog.ts';
+import { DESCRIBED_EVENTS } from '../../tools/reference/event-descriptions.ts';
 import { WAITS } from '#src/conditions/waits.ts';
 import { WARNINGS } from '#src/conditions/warnings.ts';
 
@@ -51,7 +51,7 @@ export function declaredNames(): string[] {
       schemaNames(`api ${name}`, schema),
     ),
     ...Object.keys({ ...WARNINGS, ...WAITS }).map((code) => `condition ${code.replace('.', ': ')}`),
-    ...[...EVENTS].flatMap(([name, { fields }]) => named(`event ${name}`, ['name', ...fields])),
+    ...[...DESCRIBED_EVENTS].flatMap(([name, { fields }]) => named(`event ${name}`, ['name', ...fields])),
     ...Object.entries(METRICS).flatMap(([name, { type, labels }]) => [
       ...named(`metric picket_${name}`, [type, ...Object.keys(labels)]),
       ...entriesOf(labels).flatMap(([label, values]) =>

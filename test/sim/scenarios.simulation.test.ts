@@ -1,7 +1,7 @@
 /** Runs every file in test/scenarios. Its checks must pass, and its log must match the expected log exactly. */
 import { describe, expect, test } from 'vitest';
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import { EVENTS } from '#src/conditions/events/catalog.ts';
+import { DESCRIBED_EVENTS } from '../../tools/reference/event-descriptions.ts';
 import { ABOUT } from '#src/conditions/events/fields.ts';
 import { runFile, scenarioFiles } from '../../tools/sim/files.ts';
 
@@ -33,7 +33,7 @@ describe('test/scenarios', () => {
   test('emits only events that match docs/events.md', () => {
     expect(emitted.size).toBeGreaterThan(80);
     for (const [name, found] of emitted) {
-      const { scope, fields = [] } = EVENTS.get(name) ?? {};
+      const { scope, fields = [] } = DESCRIBED_EVENTS.get(name) ?? {};
       expect([name, ...[...found].sort()]).toEqual([name, ...[`emitted by ${scope}`, ...fields].sort()]);
     }
   });

@@ -4,18 +4,19 @@ import { STATES } from '#src/conditions/states.ts';
 import type { Definition } from '#src/conditions/types.ts';
 import { WAITS } from '#src/conditions/waits.ts';
 import { WARNINGS } from '#src/conditions/warnings.ts';
+import { MEANINGS } from './condition-meanings.ts';
 import { table } from './markdown.ts';
 
 export const warningTable = (): string => tableOf(WARNINGS);
 export const waitTable = (): string => tableOf(WAITS);
 export const stateTable = (): string =>
-  tableOf(Object.fromEntries(Object.entries(STATES).map(([code, [severity, area, meaning]]) => [code, { severity, area, meaning }])));
+  tableOf(Object.fromEntries(Object.entries(STATES).map(([code, [severity, area]]) => [code, { severity, area }])));
 export const findingTable = (): string =>
   table(['code', 'meaning'], Object.entries(FINDINGS).map(([code, meaning]) => [`\`${code}\``, meaning]));
 
 function tableOf(definitions: Readonly<Record<string, Omit<Definition, 'render'>>>): string {
   const rows = Object.entries(definitions)
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .map(([code, { severity = 'error', area, meaning }]) => [`\`${code}\``, severity, area, meaning]);
+    .map(([code, { severity = 'error', area }]) => [`\`${code}\``, severity, area, MEANINGS[code as keyof typeof MEANINGS]]);
   return table(['code', 'severity', 'area', 'meaning'], rows);
 }

@@ -1,11 +1,12 @@
 /** The tables of docs/events.md. */
-import { EVENT_ALIASES, EVENTS } from '#src/conditions/events/catalog.ts';
+import { EVENT_ALIASES } from '#src/conditions/events/catalog.ts';
 import { ABOUT, DATA } from '#src/conditions/events/fields.ts';
+import { DESCRIBED_EVENTS } from './event-descriptions.ts';
 import { code, table } from './markdown.ts';
 
 /** One table for each subject, then one of all fields. */
 export function eventTables(): string {
-  const subjects = Map.groupBy(EVENTS, ([name]) => name.replace(/\..*/, ''));
+  const subjects = Map.groupBy(DESCRIBED_EVENTS, ([name]) => name.replace(/\..*/, ''));
   const sections = [...subjects].map(([about, events]) => {
     const rows = events.map(([name, { level, scope, meaning, fields }]) => [
       `\`${name}\``,
