@@ -1,18 +1,27 @@
-/** Creates conditions from their codes and facts, and renders the text fields of the status from them. */
+/**
+ * Creates the conditions of the core from their codes and facts, and renders the text fields of the status from them.
+ * full-catalog.ts adds those of the reporter and the commands.
+ */
 import type { Millis } from '#src/base/ports.ts';
 import { advise, alternatives, capitalized, joined } from './advise.ts';
-import { STATES, type StateCode } from './states.ts';
+import type { REPORTED_WAITS } from './reported-waits.ts';
+import type { REPORTED_WARNINGS } from './reported-warnings.ts';
+import type { StateCode } from './states.ts';
 import type { Condition, Definition, Ending, Facts, TextFields, Wait } from './types.ts';
 import { WAITS } from './waits.ts';
 import { WARNINGS } from './warnings.ts';
 
-const CATALOG = { ...WARNINGS, ...WAITS };
+const CORE = { ...WARNINGS, ...WAITS };
 
-export type Code = keyof typeof CATALOG;
+type Waits = typeof WAITS & typeof REPORTED_WAITS;
+type Catalog = typeof WARNINGS & typeof REPORTED_WARNINGS & Waits;
+export type Code = keyof Catalog;
 
-type FactsOf<C extends Code> = Parameters<(typeof CATALOG)[C]['render']>[0] &
+export type FactsOf<C extends Code> = Parameters<Catalog[C]['render']>[0] &
   Facts &
-  (C extends keyof typeof WAITS ? { readonly since: Millis } : unknown);
+  (C extends keyof Waits ? { readonly since: Millis } : unknown);
+
+export type Classification = Pick<Condition, 'code' | 'kind' | 'severity' | 'area'>;
 
 const PUBLISHED: readonly (keyof Facts)[] = [
   'node',
@@ -30,8 +39,28 @@ const PUBLISHED: readonly (keyof Facts)[] = [
   'onlyDamage',
 ];
 
-export function condition<C extends Code>(code: C, facts: FactsOf<C>): Condition {
-  const { render, title, impact }: Definition = CATALOG[code];
+export function condition<C extends keyof typeof CORE>(code: C, facts: FactsOf<C>): Condition {
+  return rendered(classified(code, CORE[code], code in WAITS), CORE[code], facts);
+}
+
+export function classified(
+  code: Code,
+  { severity = 'error', area }: Definition,
+  isWait: boolean,
+): Classification {
+  return {
+    code,
+    kind: isWait ? 'wait' : 'warning',
+    severity: severity === 'critical' ? 'error' : severity,
+    area,
+  };
+}
+
+export function rendered(
+  classification: Classification,
+  { render, title, impact }: Definition,
+  facts: Facts,
+): Condition {
   const { remedies = [], action, ends, ...wording } = render(facts as never);
   const known: Facts = { ...facts, ...(wording.cause && { cause: wording.cause }) };
   const statement = `${title?.(known)}${known.cause ? `: ${known.cause}` : ''}${impact ? `; ${impact(known)}` : ''}`;
@@ -42,7 +71,7 @@ export function condition<C extends Code>(code: C, facts: FactsOf<C>): Condition
   const { text, steps } = joined([summary, capitalized(joined(remedies, '; or '))], '. ');
   const published = PUBLISHED.filter((name) => known[name] !== undefined && known[name] !== false);
   return {
-    ...classify(code),
+    ...classification,
     ...Object.fromEntries(published.map((name) => [name, known[name]])),
     text,
     ...(remedies.length > 0 && {
@@ -55,57 +84,9 @@ export function condition<C extends Code>(code: C, facts: FactsOf<C>): Condition
   };
 }
 
-export interface Outline {
-  readonly title: string;
-  readonly cause?: string | undefined;
-  readonly impact?: string | undefined;
-}
-/** The parts of a condition that `picket status` prints on separate lines. The condition must include its facts. */
-export function outline(one: Condition): Outline {
-  if (one.kind === 'state') return { title: one.summary ?? one.text, cause: one.cause };
-  const definition: Definition | undefined = isCode(one.code) ? CATALOG[one.code] : undefined;
-  if (definition?.title === undefined) return { title: one.summary ?? one.text };
-  return { title: definition.title(one), cause: one.cause, impact: definition.impact?.(one) };
-}
-
-export function classify(code: Code): Pick<Condition, 'code' | 'kind' | 'severity' | 'area'> {
-  const { severity = 'error', area }: Definition = CATALOG[code];
-  const kind = code in WAITS ? 'wait' : 'warning';
-  return { code, kind, severity: severity === 'critical' ? 'error' : severity, area };
-}
-
-/** Whether the condition makes `picket status --check` CRITICAL. */
-export function isCritical({ code }: Pick<Condition, 'code'>): boolean {
-  const definition: Definition | undefined = isCode(code) ? CATALOG[code] : undefined;
-  const severity = Object.hasOwn(STATES, code) ? STATES[code as StateCode][0] : definition?.severity;
-  return severity === 'critical';
-}
-
-export function isCode(code: unknown): code is Code {
-  return typeof code === 'string' && Object.hasOwn(CATALOG, code);
-}
-
 /** Compares codes so that the compiler detects a misspelled one. */
 export function hasCode({ code }: Pick<Condition, 'code'>, ...codes: readonly (Code | StateCode)[]): boolean {
   return codes.some((one) => one === code);
-}
-
-/** Whether every member derives this warning from the ledger or cluster.xml, so that it is not about the node that reports it. */
-export function isClusterWide(one: Pick<Condition, 'code'>): boolean {
-  return hasCode(
-    one,
-    'backup.failed',
-    'backup.overdue',
-    'ledger.record-invalid',
-    'restore.interrupted',
-    'storage.low',
-    'watchdog.drill-failed',
-    'watchdog.untested',
-  );
-}
-
-export function concerns({ node, nodes = [] }: Condition, name: string): boolean {
-  return node === name || nodes.includes(name);
 }
 
 export function textFields(conditions: readonly Condition[]): TextFields {

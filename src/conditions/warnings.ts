@@ -1,27 +1,18 @@
-/** The catalog of warnings. */
+/** The warnings that the core creates: each code with its severity, area, text and remedies. */
 import { took } from '#src/base/elapsed-time.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
-import { failedBackup, interruptedRollback, misconfiguredBackup, overdueBackup } from './backups.ts';
 import { commonCpuRemedy, lacksFeatures, restartRemedy } from './cpu-text.ts';
-import { onlyCopyText, rescueAdvice } from './deleted-image.ts';
-import { REPAIR_WATCHDOG } from './drill.ts';
 import { allowPort, type BlockedPort, cannotConnect } from './firewall.ts';
-import { by, firstOf, listed } from './format.ts';
-import { HOST_FAULTS } from './host-faults.ts';
+import { firstOf, listed } from './format.ts';
 import { type NetworkFault, networkFault, repairNetwork, skipProbes } from './networks.ts';
 import { picket } from './picket.ts';
 import {
   APPLY_CHANGE,
   awaitLease,
-  correctFile,
-  correctFileAndRestart,
-  correctPassword,
-  type FenceDevices,
   freeSpaceAdvice,
   LOST_WITH_WITNESS,
   REPAIR_WITNESS_DISK,
-  restoreBmcPower,
   restoreStorage,
   START_WITNESS,
 } from './remedies.ts';
@@ -33,7 +24,7 @@ import type { Definition, Named, Wording } from './types.ts';
 type Link = Named<'link' | 'description'>;
 type Route = Link & Named<'node' | 'from' | 'to'> & { readonly port: number };
 type ConfigFile = Named<'node' | 'path' | 'applied'> & { readonly version: number };
-type Guest = Named<'guest' | 'node'>;
+export type Guest = Named<'guest' | 'node'>;
 type DeadNetwork = Named<'node'> & NetworkFault & { readonly since: Millis };
 type DeadStorage = Named<'node' | 'resource' | 'cause'> & {
   readonly since: Millis;
@@ -54,7 +45,6 @@ type LockHeld = Named<'service' | 'resource' | 'node' | 'fenced' | 'error'> & {
 };
 
 export const WARNINGS = {
-  ...HOST_FAULTS,
   'daemon.restarting': {
     area: 'daemon',
     title: ({ node }) => `picketd keeps restarting on ${node}`,
@@ -118,27 +108,6 @@ export const WARNINGS = {
     area: 'daemon',
     render: causeOnly,
   },
-  'alert.failed': {
-    area: 'daemon',
-    render: (facts: Named<'node' | 'resource' | 'target' | 'cause' | 'remedy'>) => ({
-      summary: `${facts.node} cannot deliver to the alert target ${facts.target}: ${facts.cause}`,
-      remedies: [advise`${facts.remedy}, then run: ${run(facts.node, 'picket', 'notify', 'test')}`],
-    }),
-  },
-  'notify.failed': {
-    area: 'daemon',
-    render: ({ target, cause, dropped }: Named<'target' | 'cause'> & { dropped: number }) => ({
-      summary: `cannot notify ${target}: ${cause}; ${dropped} ${dropped === 1 ? 'event was' : 'events were'} not delivered`,
-    }),
-  },
-  'node.unreadable': {
-    area: 'daemon',
-    render: cannotJoin,
-  },
-  'node.other-key': {
-    area: 'key file',
-    render: cannotJoin,
-  },
   'key.rotation-unfinished': {
     severity: 'warning',
     area: 'key file',
@@ -146,35 +115,6 @@ export const WARNINGS = {
       summary: `a key rotation is unfinished, and ${node} still accepts the old key`,
       remedies: [advise`to finish it, run: ${picket('key', 'rotate')}`],
     }),
-  },
-  'fence.device-failed': {
-    severity: 'warning',
-    area: 'fencing',
-    render(
-      facts: Named<'node' | 'device' | 'cause' | 'from'> & {
-        canTest: boolean;
-        distrusted?: boolean | undefined;
-        hasView: boolean;
-        /** The node sends no heartbeats. */
-        isSilent?: boolean;
-        /** Every node from which the check fails has lost a network at about the same time. */
-        isCutOff?: boolean;
-        configFile: string | undefined;
-        fence?: FenceDevices | undefined;
-      },
-    ) {
-      const { node, device, cause, from, canTest, hasView } = facts;
-      const test = advise`repair the device, then verify it with: ${picket('fence', node, '--test')}`;
-      const ifOffline =
-        (hasView || facts.isSilent) && facts.distrusted !== true ? [restoreBmcPower(node)] : [];
-      const correct = hasView ? correctFile('the fence device') : correctFileAndRestart(facts.configFile);
-      return {
-        summary: `fence device ${device} of ${node} does not work from ${from}: ${cause}`,
-        remedies: facts.isCutOff
-          ? [advise`restore the network of ${from} first, because its failure is the likely cause`]
-          : [...(canTest ? [test] : ifOffline), ...correctPassword(facts.fence ?? []), correct],
-      };
-    },
   },
   'fence.false-proof': {
     severity: 'critical',
@@ -184,17 +124,6 @@ export const WARNINGS = {
     render: ({ node }: Named<'node' | 'cause'>) => ({
       remedies: [
         advise`reset ${node} manually if fencing fails, and check its fence device or watchdog, and the data of its services`,
-      ],
-    }),
-  },
-  'fence.recent-false-proof': {
-    severity: 'warning',
-    area: 'fencing',
-    title: ({ node }) => `the services that failed over from ${node} may have run twice`,
-    render: ({ node }: Named<'node'>) => ({
-      cause: `${node} kept running after a fence or a confirmation that it was off`,
-      remedies: [
-        advise`check their data, and the fence device or watchdog of ${node}. This warning expires after 24 hours`,
       ],
     }),
   },
@@ -251,22 +180,6 @@ export const WARNINGS = {
       remedies: [
         advise`replace ipmi_watchdog with the driver for another watchdog, such as iTCO_wdt, sp5100_tco, or wdat_wdt, and reboot this node with picket reboot NODE (docs/watchdog.md)`,
       ],
-    }),
-  },
-  'watchdog.untested': {
-    severity: 'warning',
-    area: 'fencing',
-    render: ({ node }: Named<'node'>) => ({
-      summary: `the watchdog of ${node} has not been tested, so the fence method "self" is not used`,
-      remedies: [advise`to drain ${node} and test a real reset, run: ${picket('drill', node, '--watchdog')}`],
-    }),
-  },
-  'watchdog.drill-failed': {
-    severity: 'warning',
-    area: 'fencing',
-    render: ({ node, isFenceMethod }: Named<'node'> & { readonly isFenceMethod: boolean }) => ({
-      summary: `the watchdog did not reset ${node} in a drill${isFenceMethod ? ', so the fence method "self" is not used' : ''}`,
-      remedies: [advise`${REPAIR_WATCHDOG}. Then run: ${picket('drill', node, '--watchdog')}`],
     }),
   },
   'watchdog.no-software-reset': {
@@ -536,35 +449,6 @@ export const WARNINGS = {
     impact: ({ node = 'this node' }) => `it may still be running on ${node}`,
     render: (_: Named<'service' | 'cause'>) => ({}),
   },
-  'service.frozen': {
-    severity: 'warning',
-    area: 'services',
-    render: ({ ids, who }: Named<'who'> & { ids: readonly string[] }) => ({
-      summary: `${ids.join(', ')} ${ids.length === 1 ? 'is' : 'are'} frozen${by(who)}; a frozen service is not monitored, restarted or moved, and may be down`,
-      remedies: [
-        advise`to resume management, run: ${joined(
-          ids.map((id) => advise`${picket('thaw', id)}`),
-          '; ',
-        )}`,
-      ],
-    }),
-  },
-  'power.not-restored': {
-    severity: 'warning',
-    area: 'fencing',
-    title: ({ node }) => `${node} could not be powered on after it was fenced`,
-    render: ({ node }: Named<'node' | 'cause'>) => ({
-      remedies: [advise`power on ${node} with its BMC or power button`],
-    }),
-  },
-  'node.standby': {
-    severity: 'warning',
-    area: 'services',
-    render: ({ node, who }: Named<'node' | 'who'>) => ({
-      summary: `${node} was put in standby${by(who)} and accepts no services, even if another node fails`,
-      remedies: [advise`to end the standby, run: ${picket('online', node)}`],
-    }),
-  },
   'link.no-carrier': {
     area: 'links',
     render({ description, host, address }: Link & Named<'host' | 'address'>) {
@@ -600,15 +484,6 @@ export const WARNINGS = {
   'link.down': {
     area: 'links',
     render: blockedLink,
-  },
-  'link.port-blocked': {
-    area: 'links',
-    render: (
-      facts: BlockedPort & { user: string; source: string | undefined; firewall: string | undefined },
-    ) => ({
-      summary: `${cannotConnect(facts)}, which ${facts.user} needs`,
-      remedies: [allowPort({ ...facts, node: facts.to, protocol: 'tcp' })],
-    }),
   },
   'link.tcp-blocked': {
     area: 'links',
@@ -667,12 +542,6 @@ export const WARNINGS = {
       summary: canPing
         ? `ping target ${target} does not respond`
         : `cannot run ping, so ping target ${target} is ignored. Check that iputils-ping is installed`,
-    }),
-  },
-  'config.version-differs': {
-    area: 'cluster.xml',
-    render: ({ node, version, own }: Named<'node'> & { version: number; own: number }) => ({
-      summary: `${node} uses cluster.xml version ${version}, but this node uses version ${own}`,
     }),
   },
   'config.behind': {
@@ -755,40 +624,6 @@ export const WARNINGS = {
       };
     },
   },
-  'backup.failed': {
-    severity: 'warning',
-    area: 'guests',
-    title: ({ resource, onlyDamage }) =>
-      onlyDamage
-        ? `a backup in ${resource} is damaged or missing`
-        : `a scheduled backup to ${resource} failed`,
-    render: failedBackup,
-  },
-  'backup.misconfigured': {
-    severity: 'warning',
-    area: 'guests',
-    title: ({ node }) => `scheduled backups cannot start on ${node}`,
-    render: misconfiguredBackup,
-  },
-  'backup.overdue': {
-    severity: 'warning',
-    area: 'guests',
-    title: ({ resource }) => `a scheduled backup to ${resource} is overdue`,
-    render: overdueBackup,
-  },
-  'restore.interrupted': {
-    severity: 'critical',
-    area: 'guests',
-    title: ({ resource }) => `guest ${resource} is down, because its rollback was interrupted`,
-    impact: () => 'it cannot start and is not backed up',
-    render: interruptedRollback,
-  },
-  'guest.drbd-unused': {
-    area: 'guests',
-    render: ({ guest, cause, fix }: Guest & Named<'cause' | 'fix'>) => ({
-      summary: `${guest} may lose data in a failover: ${cause}. To fix this, ${fix}`,
-    }),
-  },
   'guest.host-unfit': {
     area: 'guests',
     render: ({
@@ -799,15 +634,6 @@ export const WARNINGS = {
       canStart,
     }: Guest & Named<'cause' | 'fix'> & { canStart: boolean }) => ({
       summary: `${guest} ${canStart ? 'would lose state' : 'cannot start'} on ${node}: ${cause}${fix === '' ? '' : `. To fix this, ${fix}`}`,
-    }),
-  },
-  'guest.image-deleted': {
-    severity: 'critical',
-    area: 'guests',
-    title: ({ service }) => `An image of ${service} was deleted; do not stop the guest`,
-    render: (facts: Guest & Named<'service' | 'path'>) => ({
-      summary: onlyCopyText(facts),
-      remedies: [rescueAdvice(facts.guest, facts.service)],
     }),
   },
   'storage.low': {
@@ -835,55 +661,6 @@ export const WARNINGS = {
         images.length === 0
           ? advise`extend the volume or the pool that holds the disk`
           : advise`free up space on the file system of the image, or extend it. To show its usage, run on ${node}: ${run(node, 'df', '-h', ...images)}`,
-      ],
-    }),
-  },
-  'guest.io-fault': {
-    severity: 'critical',
-    area: 'storage',
-    title: ({ node }) => `Disk I/O of guests on ${node} fails or is stalled`,
-    render: ({
-      node,
-      faults,
-      limited,
-    }: Named<'node'> & {
-      faults: readonly string[];
-      limited: readonly [guest: string, disk: string] | undefined;
-    }) => ({
-      cause: firstOf(faults, 5),
-      remedies: [
-        ...(limited === undefined
-          ? []
-          : [
-              advise`raise the limit, also in the guest's definition if it is set there. To remove it from the running guest, run on ${node}: ${run(node, 'virsh', 'blkdeviotune', ...limited, '--total-bytes-sec', '0', '--live')}`,
-            ]),
-        advise`check the storage, and the access of ${node} to it. After the repair, restart any guest that no longer writes to its disk`,
-      ],
-    }),
-  },
-  'drbd.copies-differ': {
-    area: 'storage',
-    title: ({ resource }) => `The copies of DRBD ${resource} differ`,
-    impact: () =>
-      'moves and reboots are refused, because the next resync overwrites these blocks from the Primary',
-    render: ({ resource, minor, offset }: Named<'resource'> & { minor: number; offset: number }) => ({
-      cause: `the last comparison found a difference at byte ${offset} of /dev/drbd${minor}`,
-      remedies: [
-        advise`follow "Repair blocks that differ" in docs/disks.md, starting with: ${picket('disk', 'verify', resource)}`,
-      ],
-    }),
-  },
-  'drbd.verify-overdue': {
-    severity: 'warning',
-    area: 'storage',
-    title: () => 'The comparison of the DRBD copies is overdue',
-    render: ({ resources, error }: { resources: readonly string[]; error: string | undefined }) => ({
-      cause: `${firstOf(resources, 5)}: ${error ?? 'no pass has completed in time'}`,
-      remedies: [
-        advise`check whether the copies can be compared: ${picket('disk', 'verify', '--dry-run')}`,
-        ...(error === undefined
-          ? [advise`increase verify_interval in <rm>: ${picket('config', 'edit')}`]
-          : []),
       ],
     }),
   },
@@ -989,27 +766,6 @@ export const WARNINGS = {
       ],
     }),
   },
-  'guest.port-down': {
-    severity: 'critical',
-    area: 'guests',
-    title: ({ service, node }) => `${service} is disconnected from its bridge on ${node}`,
-    render: ({ node, device }: Named<'service' | 'node' | 'device'>) => ({
-      cause: `its port ${device} is down`,
-      remedies: [advise`enable the port with: ${run(node, 'ip', 'link', 'set', device, 'up')}`],
-    }),
-  },
-  'guest.port-filtered': {
-    severity: 'warning',
-    area: 'guests',
-    title: ({ service, node }) => `A filter on ${node} drops the traffic of ${service}`,
-    render: ({ node, device }: Named<'service' | 'node' | 'device'>) => ({
-      cause: `the guest keeps sending frames through ${device}, but the bridge does not receive them`,
-      remedies: [
-        advise`compare the guest's addresses with its <filterref>, and with the rules of ebtables and nft on ${node}`,
-        advise`if this is deliberate, add the bridge to skip_network_probes in <rm>, with: ${picket('config', 'edit')}`,
-      ],
-    }),
-  },
   'guest.unresponsive': {
     severity: 'warning',
     area: 'guests',
@@ -1042,20 +798,6 @@ export const WARNINGS = {
         ],
       };
     },
-  },
-  'guest.password-missing': {
-    area: 'guests',
-    render: ({ guest, node }: Guest) => ({ summary: `${node} lacks the console password of ${guest}` }),
-  },
-  'guest.autostart': {
-    severity: 'warning',
-    area: 'guests',
-    title: ({ node }) => `libvirt on ${node} would start a managed guest at boot`,
-    impact: () => "only Picket's libvirt hook prevents a second copy after a failover",
-    render: ({ node, guests }: Named<'node'> & { guests: readonly string[] }) => ({
-      cause: `autostart is enabled for ${firstOf(guests, 3)}`,
-      remedies: [advise`run on ${node}: ${run(node, 'virsh', 'autostart', '--disable', guests[0] ?? '')}`],
-    }),
   },
   'guest.managed-save': {
     area: 'guests',
@@ -1098,12 +840,6 @@ export const WARNINGS = {
     area: 'guests',
     render: ({ guest, disk, image }: Named<'guest' | 'disk' | 'image'>) => ({
       summary: `Disk ${disk} of ${guest} was switched back to an earlier image, which may lack the latest writes. Unless that is intended, switch it to ${image} before the guest starts: picket guest edit ${guest}`,
-    }),
-  },
-  'guest.peer-outdated': {
-    area: 'guests',
-    render: ({ guest, nodes }: Named<'guest'> & { nodes: readonly string[] }) => ({
-      summary: `The UEFI variables and TPM state of ${guest} cannot be copied to ${nodes.join(', ')}. Upgrade Picket there`,
     }),
   },
   'guest.conflict': {
@@ -1173,10 +909,6 @@ export const WARNINGS = {
     title: ({ node }) => `${node} is overheating`,
     render: sensorFault("check the room's cooling, and the server's airflow and fans"),
   },
-  'legacy.warning': {
-    area: 'daemon',
-    render: causeOnly,
-  },
 } as const satisfies Record<string, Definition>;
 
 type WitnessUse = { isSuspended?: boolean; isSpare?: boolean };
@@ -1188,7 +920,7 @@ function withoutWitness({ isSuspended, isSpare }: WitnessUse): string {
     : 'it cannot vote if the nodes lose contact';
 }
 
-function causeOnly({ cause }: Named<'cause'>): Wording {
+export function causeOnly({ cause }: Named<'cause'>): Wording {
   return { summary: cause };
 }
 
@@ -1226,15 +958,6 @@ function sensorFault(repair: string) {
 
 function ignoreHardware(node: string, names: readonly string[]): Advice {
   return advise`if this is intended, add "${names.join(', ')}" to the ignore_hardware attribute of <clusternode name="${node}">, ${APPLY_CHANGE}`;
-}
-
-function cannotJoin({
-  sign,
-  when,
-  how,
-}: Named<'node' | 'sign' | 'when'> & { how: Advice | undefined }): Wording {
-  const remedy = advise`make sure that ${when}`;
-  return { summary: `${sign}, so it cannot join`, remedies: [how ? advise`${remedy}. Run ${how}` : remedy] };
 }
 
 function restore(node: string): Advice {

@@ -3,8 +3,8 @@
  * (reporting/diagnostics/host-watch.ts). `picket doctor` prints all of them, also for an older daemon or without one.
  */
 import type { HostFacts } from '#src/api/types/host-facts.ts';
-import { condition } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import type { HostFaultCode } from '#src/conditions/host-faults.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { run, type Step } from '#src/conditions/step.ts';

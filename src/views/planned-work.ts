@@ -6,7 +6,8 @@ import type { State } from '#src/api/state-condition.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { isPowerDrill } from '#src/cluster/ledger/directive-records.ts';
-import { hasCode, isCritical } from '#src/conditions/catalog.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
+import { isCritical } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { conditionsOf } from './conditions.ts';
 

@@ -1,7 +1,8 @@
 /** Status documents for tests of the API and the commands. The current time is fixed at 2026-11-21 02:13:20 UTC. */
 import type { NodeStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { advise } from '#src/conditions/advise.ts';
-import { type Code, classify, condition, textFields } from '#src/conditions/catalog.ts';
+import { type Code, textFields } from '#src/conditions/catalog.ts';
+import { classify, condition } from '#src/conditions/full-catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';

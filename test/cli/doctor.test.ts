@@ -5,7 +5,7 @@ import type { HostFacts } from '#src/api/types/host-facts.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { areasWithoutErrors } from '#src/apps/cli/doctor/command.ts';
 import { advise } from '#src/conditions/advise.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { correctFile } from '#src/conditions/remedies.ts';
 import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.ts';

@@ -1,7 +1,7 @@
 /** `picket standby|online|lock|unlock|maintenance`: the requests, their output, and their effect on the status. */
 import { spawn } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import { healthy, NOW, node, reporting } from '#test/api/sample-status.ts';
 import { serve } from '#test/api/serve.ts';
 import { BIN, runCli } from './run-cli.ts';

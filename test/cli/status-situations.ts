@@ -1,7 +1,7 @@
 /** Status documents of a two-node cluster with about thirty guests, both healthy and during failures. */
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { advise } from '#src/conditions/advise.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { correctFile } from '#src/conditions/remedies.ts';
 import { healthy, NOW, node, reporting, service } from '#test/api/sample-status.ts';

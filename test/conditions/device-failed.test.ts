@@ -1,6 +1,6 @@
 /** The first remedy for a failed fence device depends on whether its host is known to have power. */
 import { expect, test } from 'vitest';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 
 const FACTS = { node: 'n2', device: 'bmc', cause: 'timed out', from: 'n1', configFile: undefined };
 

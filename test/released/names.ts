@@ -1,9 +1,8 @@
 /** Lists the names in Picket's machine-readable output, each as `SUBJECT: NAME`. */
 import { readFileSync } from 'node:fs';
 import { METRICS } from '#src/api/metrics/catalog.ts';
+import { ALL_WAITS, ALL_WARNINGS } from '#src/conditions/full-catalog.ts';
 import { DESCRIBED_EVENTS } from '../../tools/reference/event-descriptions.ts';
-import { WAITS } from '#src/conditions/waits.ts';
-import { WARNINGS } from '#src/conditions/warnings.ts';
 
 export function named(subject: string, names: readonly unknown[]): string[] {
   return names.map((name) => `${subject}: ${String(name)}`);
@@ -50,7 +49,7 @@ export function declaredNames(): string[] {
     ...entriesOf({ ...api.paths, ...api.components.schemas }).flatMap(([name, schema]) =>
       schemaNames(`api ${name}`, schema),
     ),
-    ...Object.keys({ ...WARNINGS, ...WAITS }).map((code) => `condition ${code.replace('.', ': ')}`),
+    ...Object.keys({ ...ALL_WARNINGS, ...ALL_WAITS }).map((code) => `condition ${code.replace('.', ': ')}`),
     ...[...DESCRIBED_EVENTS].flatMap(([name, { fields }]) => named(`event ${name}`, ['name', ...fields])),
     ...Object.entries(METRICS).flatMap(([name, { type, labels }]) => [
       ...named(`metric picket_${name}`, [type, ...Object.keys(labels)]),

@@ -1,8 +1,8 @@
 /** Runs every file in test/scenarios. Its checks must pass, and its log must match the expected log exactly. */
 import { describe, expect, test } from 'vitest';
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import { DESCRIBED_EVENTS } from '../../tools/reference/event-descriptions.ts';
 import { ABOUT } from '#src/conditions/events/fields.ts';
+import { DESCRIBED_EVENTS } from '../../tools/reference/event-descriptions.ts';
 import { runFile, scenarioFiles } from '../../tools/sim/files.ts';
 
 const FILES = scenarioFiles();

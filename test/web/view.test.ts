@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { FenceStatus } from '#src/api/types/fencing-status.ts';
 import { advise } from '#src/conditions/advise.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { problemSections } from '#src/views/status/problems.ts';
 import type { RichText, Trouble } from '#src/views/web/model.ts';

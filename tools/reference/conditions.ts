@@ -2,13 +2,12 @@
 import { FINDINGS } from '#src/conditions/findings.ts';
 import { STATES } from '#src/conditions/states.ts';
 import type { Definition } from '#src/conditions/types.ts';
-import { WAITS } from '#src/conditions/waits.ts';
-import { WARNINGS } from '#src/conditions/warnings.ts';
+import { ALL_WAITS, ALL_WARNINGS } from '#src/conditions/full-catalog.ts';
 import { MEANINGS } from './condition-meanings.ts';
 import { table } from './markdown.ts';
 
-export const warningTable = (): string => tableOf(WARNINGS);
-export const waitTable = (): string => tableOf(WAITS);
+export const warningTable = (): string => tableOf(ALL_WARNINGS);
+export const waitTable = (): string => tableOf(ALL_WAITS);
 export const stateTable = (): string =>
   tableOf(Object.fromEntries(Object.entries(STATES).map(([code, [severity, area]]) => [code, { severity, area }])));
 export const findingTable = (): string =>

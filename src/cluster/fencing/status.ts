@@ -5,7 +5,7 @@ import { type FenceRecord, fenceRecords, isMute, lastFenceOf } from '#src/cluste
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { countedOn, fencesItself, resetWithin } from '#src/cluster/ledger/watchdog-terms.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import { correctFile, correctPassword, resetHung } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';

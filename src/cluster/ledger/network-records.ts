@@ -2,7 +2,6 @@
 import type { Millis } from '#src/base/ports.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { networkFault } from '#src/conditions/networks.ts';
-import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -75,10 +74,14 @@ export function cutOffFromClients(
 }
 
 /** Whether a node's warning about a guest's bridge port is obsolete, which the node detects only at its next check. */
-export function hasMovedAway(warning: Condition, ledger: Ledger, node: NodeId): boolean {
+export function hasMovedAway(
+  { code = '', service = '' }: { readonly code?: string | undefined; readonly service?: string | undefined },
+  ledger: Ledger,
+  node: NodeId,
+): boolean {
   return (
-    hasCode(warning, 'guest.detached', 'guest.port-down', 'guest.port-filtered') &&
-    serviceEntry(ledger, warning.service ?? '')?.owner !== node
+    hasCode({ code }, 'guest.detached', 'guest.port-down', 'guest.port-filtered') &&
+    serviceEntry(ledger, service)?.owner !== node
   );
 }
 

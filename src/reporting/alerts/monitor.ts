@@ -5,7 +5,7 @@
 import type { Millis } from '#src/base/ports.ts';
 import type { AlertReport, Problem } from '#src/cluster/base/alert-report.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import { targetName, targetsOf } from '#src/config/alerts.ts';
 import type { AlertTarget, PingTarget } from '#src/config/model.ts';
 import type { Part, PartContext } from '../part.ts';

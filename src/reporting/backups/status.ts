@@ -2,7 +2,7 @@
 import type { BackupScheduleStatus, BackupsStatus, GuestBackupStatus } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Backups, Schedule } from './records.ts';
 import { type Activity, isMissed, isOverdue, type Services, withoutRemovedGuests } from './rules.ts';

@@ -8,8 +8,8 @@ import type { BackupRun, BackupUpdate } from '#src/cluster/base/backup-update.ts
 import type { ReplyOf } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { isBackupKey } from '#src/cluster/ledger/reporting-keys.ts';
-import { condition } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { omittedGuests } from '#src/config/backup.ts';
 import { type HeldGuest, heldGuests } from '#src/config/edit/held-guests.ts';

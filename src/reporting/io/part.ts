@@ -4,7 +4,7 @@ import { createLoop } from '#src/cluster/base/monitor.ts';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { storageFaultOf } from '#src/cluster/ledger/storage-records.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { IO_ERRORS, subscribe } from '#src/libvirt/domain-events.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';

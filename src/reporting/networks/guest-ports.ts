@@ -4,7 +4,7 @@
  */
 import { type Millis, type PortActivity, readTextOrEmpty } from '#src/base/ports.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { PartContext } from '../part.ts';

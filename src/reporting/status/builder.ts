@@ -30,7 +30,8 @@ import {
 import type { Left } from '#src/cluster/services/drain.ts';
 import { migrationWait } from '#src/cluster/services/running-migrations.ts';
 import { advise } from '#src/conditions/advise.ts';
-import { condition, hasCode, textFields } from '#src/conditions/catalog.ts';
+import { hasCode, textFields } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import { rejoinAdvice } from '#src/conditions/remedies.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -53,6 +54,7 @@ import {
   rollingRebootField,
   rollingRebootWaits,
 } from './planned-reboots.ts';
+import { relayed } from './relayed-warning.ts';
 import { displacedField, returnWaits } from './returns.ts';
 import { type ServiceWaitsInput, serviceWaits } from './service-waits.ts';
 import { serviceWhy } from './service-why.ts';
@@ -161,7 +163,7 @@ function allWarnings(input: StatusInput): readonly Condition[] {
     ),
     ...restrictionWarnings(input),
     ...input.warnings,
-    ...publishedByPeers(input),
+    ...publishedByPeers(input).map(relayed),
     ...versionWarnings(input),
   ];
   // These warnings advise finishing a change, which is wrong while its command is still running.

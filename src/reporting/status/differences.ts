@@ -1,7 +1,7 @@
 /** The differences between DRBD copies that already prevent moves, but have not raised their warning yet. */
 import { differencesOf } from '#src/cluster/ledger/difference-records.ts';
 import { warningsOf } from '#src/cluster/ledger/warning-records.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { DirectiveStatusInput } from './directives.ts';

@@ -10,7 +10,7 @@ import { type FenceRecord, lastFenceOf, lastFenceTexts } from '#src/cluster/ledg
 import { awaitsDrill, countedOn, currentTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import { isIndependent, mayBeIndependent, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import type { CoreState } from '#src/cluster/reporter/view.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { powerLossOf } from '#src/config/fencing/power-loss.ts';
 import type { ClusterConfig, FenceMethod, NodeConfig } from '#src/config/model.ts';

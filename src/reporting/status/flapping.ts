@@ -2,7 +2,7 @@
 import type { ServiceStatus } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';

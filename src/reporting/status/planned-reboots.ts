@@ -9,7 +9,7 @@ import {
 import { lastReboot } from '#src/cluster/ledger/reboot-records.ts';
 import { rollingObstacle } from '#src/cluster/ledger/rolling-progress.ts';
 import { awaitsDrill, currentTerms, fencesItself } from '#src/cluster/ledger/watchdog-terms.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';

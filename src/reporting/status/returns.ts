@@ -7,7 +7,7 @@ import { pendingProbe } from '#src/cluster/ledger/network-records.ts';
 import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { directiveReason } from '#src/cluster/reporter/directive-fields.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';

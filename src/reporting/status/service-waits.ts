@@ -3,7 +3,7 @@ import type { Millis } from '#src/base/ports.ts';
 import { cleanUp, needsCleanup } from '#src/cluster/services/clean-up.ts';
 import type { NextTry } from '#src/cluster/services/placer.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { toRun } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';

@@ -7,7 +7,7 @@ import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ResourcesInUse } from '#src/cluster/reporter/standby.ts';
 import { advise } from '#src/conditions/advise.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';

@@ -9,7 +9,7 @@ import { createLoop } from '#src/cluster/base/monitor.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import { inMaintenance } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { parseVerifyLog } from '#src/drbd/verify-log.ts';
 import type { Part, PartContext } from '../part.ts';

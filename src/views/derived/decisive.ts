@@ -1,6 +1,7 @@
 /** Selects the conditions that are problems, so that `picket status`, its `--check` and the alerts agree. */
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { hasCode, isCritical } from '#src/conditions/catalog.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
+import { isCritical } from '#src/conditions/full-catalog.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { waitsOf, warningsOf } from '../conditions.ts';

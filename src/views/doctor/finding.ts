@@ -1,9 +1,10 @@
 /** The findings of `picket doctor`: their type, their order, and the command line that each one suggests. */
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
-import { type Code, classify, hasCode } from '#src/conditions/catalog.ts';
+import { type Code, hasCode } from '#src/conditions/catalog.ts';
 import type { FINDINGS } from '#src/conditions/findings.ts';
 import { listed } from '#src/conditions/format.ts';
+import { classify } from '#src/conditions/full-catalog.ts';
 import { AREAS } from '#src/conditions/kinds.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Area, Condition } from '#src/conditions/types.ts';

@@ -3,9 +3,10 @@ import type { PortReport } from '#src/api/types/doctor.ts';
 import type { PortTest } from '#src/api/types/shared-status.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { isBlocked } from '#src/base/ports.ts';
-import { condition, hasCode } from '#src/conditions/catalog.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
 import { cannotConnect, listRules, MIGRATION_PORTS, openingSteps } from '#src/conditions/firewall.ts';
 import { listed } from '#src/conditions/format.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import { statesOf } from '#src/views/derived/states.ts';
 import { conditionsOf } from '../conditions.ts';
 import {

@@ -4,8 +4,9 @@
  */
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { oneLine } from '#src/base/safe-text.ts';
-import { type Code, hasCode, isCritical, outline } from '#src/conditions/catalog.ts';
+import { type Code, hasCode } from '#src/conditions/catalog.ts';
 import { firstOf, listed } from '#src/conditions/format.ts';
+import { isCritical, outline } from '#src/conditions/full-catalog.ts';
 import type { StateCode } from '#src/conditions/states.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { decisive } from '#src/views/derived/decisive.ts';

@@ -2,8 +2,9 @@
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { duration } from '#src/base/elapsed-time.ts';
 import { type Advice, alternatives } from '#src/conditions/advise.ts';
-import { hasCode, isCritical, type Outline, outline } from '#src/conditions/catalog.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
 import { firstOf, mentions } from '#src/conditions/format.ts';
+import { isCritical, type Outline, outline } from '#src/conditions/full-catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';

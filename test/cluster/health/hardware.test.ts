@@ -6,6 +6,7 @@ import { publishedByPeers } from '#src/cluster/health/published-warnings.ts';
 import { warningsKey, warningsRecord } from '#src/cluster/ledger/warning-records.ts';
 import type { SensorFault } from '#src/fencing/drivers/driver.ts';
 import type { Ledger, View } from '#src/membership/types.ts';
+import { relayed } from '#src/reporting/status/relayed-warning.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { configText } from '#src/sim/daemon-run.ts';
 import { asked, eventsOf, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
@@ -229,7 +230,7 @@ describe('sensors', () => {
       [warningsKey(1), { value: warningsRecord(watch.warnings()) }],
     ]) as unknown as Ledger;
     const view = { members: [{ id: 1 }, { id: 2 }] } as unknown as View;
-    expect(publishedByPeers({ config, self: 2, view, ledger })).toMatchObject([
+    expect(publishedByPeers({ config, self: 2, view, ledger }).map(relayed)).toMatchObject([
       { code: 'hardware.power', node: 'node2', text: own?.text, cause: own?.cause },
     ]);
     state.faults = [];

@@ -41,6 +41,6 @@ test('starts in another boot, or far apart, do not form a series', () => {
 
 test("the node's own warning takes precedence, regardless of its wording", () => {
   const restarts = (node: string, count: number) => condition('daemon.restarting', { node, count });
-  const own = { ...restarts('n2', 9), text: 'as a later version puts it' };
+  const own = { ...restarts('n2', 9), text: 'as a later version puts it', reportedBy: 'n2' };
   expect(untold([restarts('n2', 3), restarts('n3', 3)], [own])).toEqual([restarts('n3', 3)]);
 });

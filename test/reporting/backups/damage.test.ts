@@ -1,6 +1,6 @@
 /** Damage to a stored backup is a failed backup, whichever process finds it. */
 import { expect, test } from 'vitest';
-import { outline } from '#src/conditions/catalog.ts';
+import { outline } from '#src/conditions/full-catalog.ts';
 import { backupsStatus } from '#src/reporting/backups/status.ts';
 import { backupsLine } from '#src/views/status/backups.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';

@@ -7,11 +7,10 @@ import type { HostFacts } from '#src/api/types/host-facts.ts';
 import { examine } from '#src/apps/cli/doctor/command.ts';
 import type { Drbd, DrbdProblem, DrbdResource } from '#src/base/ports.ts';
 import type { Core } from '#src/cluster/reporter/contract.ts';
-import { type Code, classify, condition } from '#src/conditions/catalog.ts';
+import { type Code, condition } from '#src/conditions/catalog.ts';
+import { ALL_WAITS, ALL_WARNINGS, classify } from '#src/conditions/full-catalog.ts';
 import type { HostFaultCode } from '#src/conditions/host-faults.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { WAITS } from '#src/conditions/waits.ts';
-import { WARNINGS } from '#src/conditions/warnings.ts';
 import type { KeyProblem } from '#src/config/key-file.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import { check } from '#src/views/status/check.ts';
@@ -251,7 +250,7 @@ test('a member whose reporter has failed is an error in every view', async () =>
 
 test('no warning or wait of one member is an error in doctor while a status is OK', async () => {
   const pair = await startPair();
-  const codes = Object.keys({ ...WARNINGS, ...WAITS }) as Code[];
+  const codes = Object.keys({ ...ALL_WARNINGS, ...ALL_WAITS }) as Code[];
   const failing: Code[] = [];
   for (const code of codes) {
     // A condition only becomes more severe with age.

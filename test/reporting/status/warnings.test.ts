@@ -2,7 +2,8 @@
 import { expect, test } from 'vitest';
 import { publishedByPeers } from '#src/cluster/health/published-warnings.ts';
 import { warningsKey, warningsRecord } from '#src/cluster/ledger/warning-records.ts';
-import { condition, outline } from '#src/conditions/catalog.ts';
+import { condition, outline } from '#src/conditions/full-catalog.ts';
+import { relayed } from '#src/reporting/status/relayed-warning.ts';
 
 const OWN = [
   condition('daemon.restarting', { node: 'n2', count: 4, since: 5 }),
@@ -14,7 +15,7 @@ function seenByPeer(record: object) {
   const nodes = [1, 2].map((id) => ({ id, name: `n${id}` }));
   const ledger = new Map([[warningsKey(2), { value: JSON.parse(JSON.stringify(record)) }]]);
   const input = { config: { nodes }, self: 1, view: { members: nodes }, ledger };
-  return publishedByPeers(input as unknown as Parameters<typeof publishedByPeers>[0]);
+  return publishedByPeers(input as unknown as Parameters<typeof publishedByPeers>[0]).map(relayed);
 }
 
 test('a peer reads the warnings, and names their node', () => {

@@ -6,7 +6,8 @@ import type { ControlClient } from '#src/api/client.ts';
 import type { Explanation } from '#src/api/types/shared-status.ts';
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { type Clock, type Millis, waitAtMost } from '#src/base/ports.ts';
-import { condition, hasCode, textFields } from '#src/conditions/catalog.ts';
+import { hasCode, textFields } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 
 /** The states in which a service may be waiting for a node, or for other services to stop. */
