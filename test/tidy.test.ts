@@ -308,7 +308,7 @@ describe('every file of src', () => {
   });
 
   // This finds the usual forms by the variable's name. It cannot prove that no code depends on a message.
-  it("does not match the daemon's own messages, except in conditions/legacy.ts", () => {
+  it("does not match the daemon's own messages", () => {
     const message = '(?:why|reasons?|message|summary|cause|lastError|problems?|evidence|stoppedFor)';
     const matching = anyOf(
       new RegExp(
@@ -328,9 +328,7 @@ describe('every file of src', () => {
       'views/derived/',
     ];
     const found = broken(({ path, text }) =>
-      isBelow(path, daemon) && path !== 'conditions/legacy.ts'
-        ? (withoutComments(text).match(matching) ?? [])
-        : [],
+      isBelow(path, daemon) ? (withoutComments(text).match(matching) ?? []) : [],
     );
     expect(found.toSorted()).toEqual([
       // The output of IPaddr2 and libvirt.

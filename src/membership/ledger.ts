@@ -7,6 +7,9 @@ export function toLedger(records: readonly LedgerRecord[]): Ledger {
   return new Map(records.map((record) => [record.key, record]));
 }
 
+/** The `why` of a node record that admits a member. 0.3.0 derives an event from it, so it must not change. */
+export const JOINED = 'joined';
+
 export function nodeKey(id: NodeId): string {
   return `node:${id}`;
 }

@@ -17,7 +17,6 @@ import type { Operation } from './frame-types.ts';
 import { oneOf, readOperation, readPart, readState, UnknownValue, writeOperation } from './frame-types.ts';
 import type * as proto from './message-types.d.ts';
 import { picket } from './messages.ts';
-import { readFacts, writeReason } from './released-phrases.ts';
 import type {
   Ability,
   Epoch,
@@ -250,13 +249,12 @@ function writeBody(body: Frame['body']): object {
     }
     case 'perform':
       return { ...body, epoch: writeEpoch(body.epoch), operation: writeOperation(body.operation) };
-    case 'performed':
-      return { ...body, epoch: writeEpoch(body.epoch), reason: writeReason(body) };
     case 'silent':
       return { ...body, epoch: writeEpoch(body.epoch), ms: Math.floor(body.ms) };
     case 'activate':
     case 'installed':
     case 'replicated':
+    case 'performed':
     case 'confirm':
     case 'configure':
     case 'fence':
@@ -336,18 +334,18 @@ function readBody(wire: proto.Frame): Frame['body'] {
     };
   }
   if (wire.performed) {
-    const reason = wire.performed.reason ?? '';
     const { handover } = wire.performed;
     return {
       type: 'performed',
       epoch: readEpoch(wire.performed.epoch),
       ok: wire.performed.ok ?? false,
-      reason,
+      reason: wire.performed.reason ?? '',
       state: readState(wire.performed.state),
       ...(wire.performed.migrating && { migrating: true }),
       ...((handover === 'running' || handover === 'paused') && { handover }),
       ...(wire.performed.pausedFor ? { pausedFor: wire.performed.pausedFor } : {}),
-      ...readFacts({ ...wire.performed, reason }),
+      ...(wire.performed.movedAway && { movedAway: true }),
+      ...(wire.performed.stillRuns && { stillRuns: true }),
       ...(wire.performed.leftRunning && { leftRunning: true }),
       ...(wire.performed.diskInUse && { diskInUse: true }),
       ...(wire.performed.active && { active: true }),

@@ -7,7 +7,6 @@ import { instanceName } from '../instance.ts';
 import { kindOf } from './domain-state.ts';
 import type { Observation } from './guest.ts';
 
-/** Contains the exact phrase from wire/released-phrases.ts, because that module would otherwise append it. */
 export const MOVED_EXTERNALLY =
   'the guest was migrated to another host, and not by Picket, so it may be running there. Migrate it back with virsh migrate, or stop it on that host';
 

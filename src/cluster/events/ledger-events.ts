@@ -32,13 +32,12 @@ import { SHUTDOWN, SHUTDOWN_RECORD, type ShutdownRecord } from '#src/cluster/led
 import { forcedOffEvent } from '#src/cluster/services/forced-off-reports.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
-import { NODE_RECORD, nodeRecord } from '#src/membership/ledger.ts';
+import { JOINED, NODE_RECORD, nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, LedgerRecord, NodeId, NodeRecord } from '#src/membership/types.ts';
 import { establishedState, migrationPause } from '#src/resources/rules/service-record.ts';
 import { SERVICE_RECORD, stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { RecordKind } from '#src/wire/record-kind.ts';
-import { JOINED } from '#src/wire/released-phrases.ts';
 import { plannedRebootEvents } from './planned-reboot-events.ts';
 import { serviceMessage } from './service-message.ts';
 
