@@ -206,19 +206,20 @@ describe('a node', () => {
     expect(judged(FIRST, second({ key: alone }))).toEqual([
       `error node2: ${path} differs from the key that node1 uses, so node2 cannot rejoin after its next restart | ${copy}`,
     ]);
-    const missing = `key file ${path} is missing (make one with: picket keygen ${path}, and copy it to every node)`;
-    expect(judged(FIRST, second({ key: { ...alone, problem: missing } }))).toEqual([
+    const missing = `key file ${path} is missing`;
+    expect(judged(FIRST, second({ key: { ...alone, problem: `${missing} (create it)`, summary: missing } }))).toEqual([
       `error node2: key file ${path} is missing | ${copy}`,
     ]);
-    const open = `key file ${path} can be used by group or others (mode 0644) (chmod 600 ${path})`;
-    expect(judged(FIRST, second({ key: { ...alone, problem: open } }))).toEqual([
+    const open = `key file ${path} can be used by group or others (mode 0644)`;
+    const steps = [{ command: ['chmod', '600', path] }];
+    expect(judged(FIRST, second({ key: { ...alone, problem: open, steps } }))).toEqual([
       `error node2: key file ${path} can be used by group or others (mode 0644) | on node2: chmod 600 ${path}`,
     ]);
   });
 
   test('with an earlier version is a warning, and one that does not respond is an error', () => {
     const reports = (problem: string): DoctorNode => ({ node: 'node2', problem, look: null, clock: null });
-    expect(judged(FIRST, reports("its version can't tell"))).toEqual([
+    expect(judged(FIRST, { ...reports('it is too old'), absence: 'too-old' })).toEqual([
       'warning node2: cannot check the host of node2: its picketd is too old | on node2: picket --version',
     ]);
     expect(judged(FIRST, reports('it did not answer: no answer within 20 s'))).toEqual([
@@ -276,6 +277,7 @@ describe('a node', () => {
       ...({ severity: 'warning', file: 'cluster.xml', line: 9, column: 5, path: '/cluster/rm' } as const),
       message: 'systemd "s": web.service is enabled',
       hint: 'systemctl disable web.service',
+      steps: [{ command: ['systemctl', 'disable', 'web.service'] }],
     };
     const all = [{ ...FIRST, look: diagnostics({ problems: [problem] }) }, second({ problems: [problem] })];
     expect(judged(...all)).toEqual([
