@@ -178,10 +178,10 @@ test('external text is reduced to one line without control characters', () => {
 
 test('a lock is reported once', () => {
   const { view } = healthy();
-  const wait = { what: 'the cluster is locked', since: NOW, until: null, ends: 'run: picket unlock' };
+  const wait = worded('cluster.locked', 'the cluster is locked', { since: NOW });
   const locked = healthy({
     locked: { who: 'root', since: NOW },
-    waits: [wait],
+    ...reporting(wait),
     view: view && { ...view, mayStart: false, reason: 'the cluster is locked' },
   });
   expect(pageView(locked, []).troubles).toHaveLength(1);
