@@ -1,3 +1,4 @@
+/** The warnings that only the reporter or a command creates. The core does not load them. */
 import { type Advice, advise, joined } from './advise.ts';
 import { failedBackup, interruptedRollback, misconfiguredBackup, overdueBackup } from './backups.ts';
 import { onlyCopyText, rescueAdvice } from './deleted-image.ts';
