@@ -324,6 +324,8 @@ describe('every file of src', () => {
       'drbd/',
       'fencing/',
       'membership/',
+      'reporting/guests/',
+      'reporting/migrations/',
       'resources/',
       'views/derived/',
     ];
@@ -336,13 +338,13 @@ describe('every file of src', () => {
       'src/agents/vm/end-migration.ts: reason.startsWith(',
       'src/agents/vm/monitor.ts: reason.startsWith(',
       "src/agents/vm/switchover.ts: === 'shutting down, reason=migrated'",
-      // The errors of libvirt and of the XML parser.
-      'src/cluster/guests/edit-rules.ts: message.matchAll(',
-      'src/cluster/guests/edit-rules.ts: message.replace(',
       // `mentions` searches for a name, not for a phrase.
       'src/conditions/format.ts: message.split(',
       // The output of a fence agent.
       'src/fencing/agents/check-agents.ts: .test(reason)',
+      // The errors of libvirt and of the XML parser.
+      'src/reporting/guests/edit-rules.ts: message.matchAll(',
+      'src/reporting/guests/edit-rules.ts: message.replace(',
       // This tests for a resource ID, so that the message does not name the resource twice.
       'src/resources/node/subtree-recovery.ts: why.startsWith(',
       // An errno code.

@@ -8,12 +8,13 @@ export async function mapInSlices<Item, Result>(
   clock: Clock,
   items: Iterable<Item>,
   work: (item: Item) => Result,
+  slice = SLICE_MS,
 ): Promise<readonly Result[]> {
   const results: Result[] = [];
   let began = clock.now();
   for (const item of items) {
     results.push(work(item));
-    if (clock.now() - began < SLICE_MS) continue;
+    if (clock.now() - began < slice) continue;
     await pause(clock, 1);
     began = clock.now();
   }

@@ -114,3 +114,19 @@ export function mayAddRoute(resource: ResourceConfig): boolean {
 export function belongsToHost(item: HostItem): boolean {
   return 'path' in item ? SYSTEM_PATH.test(item.path) : !['interface', 'group'].includes(item.kind);
 }
+
+/** Whether the path is valid on this host while the guest's service runs elsewhere. */
+export function isHostPath(path: string, provided: Provided): boolean {
+  return (
+    provided !== 'anything' &&
+    !provided.directories.some((one) => `${path}/`.startsWith(`${one}/`)) &&
+    !provided.volumes.some((one) => isOnVolume(one, path))
+  );
+}
+
+/** `volume` is the path of a logical volume, or the path prefix of a whole volume group. */
+export function isOnVolume(volume: string, path: string): boolean {
+  if (path === volume) return true;
+  // Device mapper doubles the dashes in a name, so a second dash means a different group with a longer name.
+  return /[/-]$/.test(volume) && path.startsWith(volume) && path[volume.length] !== '-';
+}

@@ -5,8 +5,10 @@ import { createAlertMonitor } from './alerts/monitor.ts';
 import { createNotifier } from './alerts/notifier.ts';
 import { createBackupTracker } from './backups/tracker.ts';
 import { createDiagnostics } from './diagnostics/part.ts';
+import { createGuestCommands } from './guests/commands.ts';
 import { createIoWatch } from './io/part.ts';
 import { renderMetrics } from './metrics/render.ts';
+import { createMigrationChecks } from './migrations/part.ts';
 import { createNetworkProbes } from './networks/part.ts';
 import type { Part, PartContext } from './part.ts';
 import { createReadinessWatch } from './readiness/watch.ts';
@@ -34,6 +36,8 @@ export const REGISTRY: { readonly [Name in PartName]: (context: PartContext) => 
     },
   }),
   trials: createTrials,
+  migrations: createMigrationChecks,
+  guests: createGuestCommands,
   io: createIoWatch,
   verify: createVerification,
   networks: createNetworkProbes,

@@ -2,6 +2,7 @@
 import { error, type GuestFinding } from '#src/api/types/guest-checks.ts';
 import type { GuestVerdict } from '#src/api/types/guest-results.ts';
 import type { Millis } from '#src/base/ports.ts';
+import { startSlices } from '#src/base/time-slices.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { fencesItself } from '#src/cluster/ledger/watchdog-terms.ts';
@@ -57,19 +58,13 @@ export interface DiskManager extends DiskWatch, Pick<DiskSurvey, 'answer'> {
   /** Describes the conflicts that the configuration would introduce. */
   objections(next: ClusterConfig): Promise<readonly string[]>;
   /**
-   * Collects the current users, and returns a function that checks a guest's definition against them. Disabled
-   * services are included for a guest that is not managed yet, and otherwise only with `withDisabled`. `added` has the
-   * definitions of guests that are about to be managed, by name.
+   * Checks each definition against the current users. Disabled services are included for a guest that is not managed yet,
+   * and otherwise only with `withDisabled`. With `areAdded`, each guest is also checked against the earlier ones.
    */
-  checker(
-    withDisabled?: boolean,
-  ): Promise<
-    (
-      guest: string,
-      definition: string,
-      added?: ReadonlyMap<string, string>,
-    ) => Promise<readonly GuestFinding[]>
-  >;
+  conflictsOf(
+    guests: readonly { readonly name: string; readonly definition: string }[],
+    options: { readonly withDisabled?: boolean; readonly areAdded?: boolean },
+  ): Promise<readonly (readonly GuestFinding[])[]>;
 }
 
 const HEADER_TIMEOUT: Millis = 3_000;
@@ -174,18 +169,24 @@ export function createDiskManager(deps: DiskManagerDeps): DiskManager {
         .map((one) => (isNew(one.other) ? reversed(one) : one))
         .map((conflict) => `${conflict.user.id}: ${refusalText(conflict)}`);
     },
-    async checker(withDisabled = false) {
-      const users = await currentUsers(parts);
+    async conflictsOf(guests, { withDisabled, areAdded }) {
+      const current = [...(await currentUsers(parts))];
       const disabled = eligible(config()).filter(({ isEnabled }) => !isEnabled);
-      return async (guest, definition, added = new Map()) => {
-        const current = [...users, ...[...added].map((other) => guestUser(...other))];
-        const user = guestUser(guest, definition);
-        const others = guestsOf(config()).has(guest) && !withDisabled ? current : [...current, ...disabled];
-        return (await survey.compare([user], others)).map((conflict) => ({
-          ...error(describeConflict(conflict), conflictRemedy(conflict)),
-          ...(current.includes(conflict.other) && { unsafe: true }),
-        }));
-      };
+      const found: (readonly GuestFinding[])[] = [];
+      const yieldIfDue = startSlices(clock);
+      for (const { name, definition } of guests) {
+        const user = guestUser(name, definition);
+        const others = guestsOf(config()).has(name) && !withDisabled ? current : [...current, ...disabled];
+        found.push(
+          (await survey.compare([user], others)).map((conflict) => ({
+            ...error(describeConflict(conflict), conflictRemedy(conflict)),
+            ...(current.includes(conflict.other) && { unsafe: true }),
+          })),
+        );
+        if (areAdded) current.push(user);
+        await yieldIfDue();
+      }
+      return found;
     },
   };
 }

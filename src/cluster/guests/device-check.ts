@@ -37,7 +37,6 @@ import {
 } from '#src/preflight/disks/fingerprint.ts';
 import { groupIdentifier } from '#src/preflight/disks/group-uuids.ts';
 import type { DiskIdentities } from '#src/preflight/disks/identity.ts';
-import { belongsToHost } from '#src/preflight/guests/fit-check.ts';
 import {
   diskDevice,
   type HostDevice,
@@ -46,6 +45,7 @@ import {
   hostDevicesOf,
 } from '#src/preflight/guests/host-devices.ts';
 import type { Provided } from '#src/preflight/provided.ts';
+import { isHostPath } from '#src/preflight/provided.ts';
 
 export interface DeviceCheckDeps {
   readonly nodeName: string;
@@ -193,8 +193,7 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
     const isRestored = usageRecord(ledger(), guest) === undefined;
     const used = devices.filter(({ source, fingerprint: { ids, inode, size, fileSystem } }) => {
       // A rollback may have created a disk with the same path on new shared storage.
-      if (isRestored && (fileSystem === 'shared' || !belongsToHost(source, deps.provided(guest))))
-        return false;
+      if (isRestored && (fileSystem === 'shared' || !isHostPath(source, deps.provided(guest)))) return false;
       return Object.keys(ids).length > 0 || (inode ?? size) !== undefined;
     });
     const defined = hostDevicesOf(definition);
@@ -270,14 +269,11 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
     const provided = deps.provided(guest);
     const used = lastUsage(ledger(), guest)?.devices ?? [];
     // A script may attach the disks of another group of the same name.
-    const predicted = await predict(
-      used,
-      (path) => provided !== 'anything' && !belongsToHost(path, provided),
-    );
+    const predicted = await predict(used, (path) => provided !== 'anything' && !isHostPath(path, provided));
     // A device that exists stays the same when the service starts, but a mount can cover a file.
     const mounted = used.filter(
       ({ source, fingerprint: { ids, inode } }) =>
-        inode !== undefined && !(ROOT in ids && provided === 'anything') && !belongsToHost(source, provided),
+        inode !== undefined && !(ROOT in ids && provided === 'anything') && !isHostPath(source, provided),
     );
     const uncertain = mounted.map(({ source }) => source);
     const visible = devices.filter(({ source }) => provided === 'anything' || !uncertain.includes(source));

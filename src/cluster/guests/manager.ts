@@ -1,12 +1,13 @@
-/** Guest management on one node: operator commands, the guard for libvirt's hook, and shared definitions. */
+/** Guest management on one node: the commit of changes, the guard for libvirt's hook, and shared definitions. */
 import type { HandlersOf } from '#src/api/operations.ts';
 import { type Millis, waitAtMost } from '#src/base/ports.ts';
 import { createQueue } from '#src/base/queue.ts';
 import { mapTexts } from '#src/base/safe-text.ts';
 import { mapInSlices } from '#src/base/time-slices.ts';
-import type { CallHandlers } from '#src/cluster/base/calls.ts';
-import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import { CALLS, type CallHandlers } from '#src/cluster/base/calls.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { GuestNetworks, NodeDeps } from '#src/cluster/base/node-deps.ts';
+import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import type { DiskManager } from '#src/cluster/disks/manager.ts';
 import {
   guestName,
@@ -17,20 +18,22 @@ import {
   type TextReport,
   type UsageRecord,
 } from '#src/cluster/ledger/guest-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { nodesToUpgrade } from '#src/cluster/ledger/upgrade.ts';
+import type { GuestActions } from '#src/cluster/reporter/contract.ts';
 import type { Supervisor } from '#src/cluster/reporter/supervisor.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { migrationTarget } from '#src/cluster/services/running-migrations.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { heldGuests } from '#src/config/edit/held-guests.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
-import { QEMU_URI } from '#src/libvirt/host-uri.ts';
+import { type DomainDisk, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { restrictMedia } from '#src/libvirt/private-media.ts';
-import { virshAt } from '#src/libvirt/virsh.ts';
 import { sameMember } from '#src/membership/epoch.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
-import { sweepCheckedCopy } from '#src/preflight/guests/definition-check.ts';
 import { definitionFile, libvirtOf, readGuest, runsHere } from '#src/preflight/guests/local-definition.ts';
 import { sweepStandIn } from '#src/preflight/guests/stand-in-removal.ts';
 import { providedFor } from '#src/preflight/provided.ts';
@@ -38,16 +41,13 @@ import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import { createLinkBudget } from '../../preflight/guests/link-budget.ts';
 import { acceptDevices } from './accept-devices.ts';
 import { createBaselines } from './baselines.ts';
-import { createGuestCommands, type GuestCommands, type GuestCommandsDeps } from './commands.ts';
 import { deletedImages } from './deleted-images.ts';
 import { createDeviceCheck } from './device-check.ts';
-import { createGuestEditor, type GuestEditor, type GuestEditorDeps } from './edit.ts';
 import { commitEdit, type EditCommitDeps, type RecordOutcome } from './edit-commit.ts';
 import type { GuestLifecycle } from './guarded-agents.ts';
 import { createGuestNotes, type GuestNotes } from './hook-notes.ts';
 import { createInstallers } from './installers.ts';
 import { createGuestLifecycle, type NodeGuestLifecycle } from './lifecycle.ts';
-import type { GuestTexts } from './live-media.ts';
 import { createMemoryMeter } from './memory-meter.ts';
 import { createMemoryWatch } from './memory-watch.ts';
 import { createGuestNetworks } from './networks.ts';
@@ -56,37 +56,34 @@ import { isSharedDisk } from './shared-disks.ts';
 import { createStandbyInputs, type StandbyInputs } from './standby-inputs.ts';
 import { createStandbyResults, type StandbyResults, type StandbyResultsDeps } from './standby-results.ts';
 import { mayStartHere, objectionOf, type RunningReply } from './start-guard.ts';
-import { storedState } from './stored-state.ts';
+import { currentDefinition, storedState, synchronize } from './stored-state.ts';
 import { createSynchronizer, type Synchronizer } from './synchronizer.ts';
 import { createTextStore } from './text-store.ts';
 import { createGuestWarnings, type GuestWarningsDeps } from './warnings.ts';
 
 export interface GuestManagerDeps
-  extends Omit<
-      GuestCommandsDeps,
-      'storedDefinition' | 'self' | 'agents' | 'ports' | 'fitsHere' | 'devices' | 'ledger'
-    >,
+  extends Pick<NodeContext, 'config' | 'membership' | 'nodeName' | 'rpc'>,
     Pick<EditCommitDeps, 'coordinator' | 'emit'>,
     Pick<GuestWarningsDeps, 'warn'>,
     Pick<StandbyResultsDeps, 'checked'> {
   readonly node: NodeDeps;
-  readonly reports: Pick<Supervisor, 'part' | 'query'>;
-  readonly disks: Pick<DiskManager, 'checker' | 'refresh' | 'claimForHook' | 'identities'>;
-  readonly rpc: () => Pick<ClusterRpc, 'ask' | 'forward' | 'sendReport'>;
-  readonly nodeName: (id: number) => string;
+  readonly reports: Pick<Supervisor, 'part'>;
+  readonly configManager: () => Pick<ConfigManager, 'localConfig' | 'redact'>;
+  readonly disks: Pick<DiskManager, 'refresh' | 'claimForHook' | 'identities'>;
   readonly orderExecutor: () => Pick<OrderExecutor, 'doubts'>;
 }
 
-export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 'waits' | 'errorsOfChanged'> {
-  readonly handlers: GuestCommands['handlers'] &
-    GuestEditor['handlers'] &
-    CallHandlers<'guest-replacements' | 'guest-obstacle' | 'guest-other-data' | 'guest-accept-devices'> &
-    CallHandlers<'guest-deleted-images' | 'identify-disk'> &
+export interface GuestManager extends HandlersOf<'guests'> {
+  readonly handlers: CallHandlers<
+    'guest-replacements' | 'guest-obstacle' | 'guest-other-data' | 'guest-accept-devices'
+  > &
+    CallHandlers<'guests-fit-here' | 'guest-deleted-images' | 'identify-disk'> &
     CallHandlers<'guest-edit' | 'guest-runs-here' | 'guest-definition' | 'guest-store' | 'guest-sync'>;
+  readonly actions: GuestActions;
+  waits(): readonly Condition[];
   /** Hooks for the agents; see guarded-agents.ts. */
   readonly lifecycle: GuestLifecycle;
   readonly networks: GuestNetworks;
-  readonly texts: GuestTexts;
   readonly standbyInputs: StandbyInputs;
   readonly standbyResults: StandbyResults;
   /** The cluster's definition of the guest or, before there is one, this node's. Never rejects. */
@@ -154,16 +151,6 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     view: () => agreement().activeView,
     sweep: (mayRetry) => sweepStandIn(node.ports, mayRetry),
     sendReport: (report) => deps.rpc().sendReport(report),
-  });
-  const commands = createGuestCommands({
-    ...deps,
-    fitsHere: (question) => standbyResults.swept().then(() => deps.reports.part('trials').fits(question)),
-    devices,
-    ledger,
-    self: self.id,
-    agents: node.agents,
-    ports: node.ports,
-    storedDefinition: (guest) => storedDefinition(guest),
   });
   // Without this directory nothing is stored, and `lifecycle` is never called.
   const state = node.guestsDirectory;
@@ -335,20 +322,28 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   }
 
   const members = (): readonly number[] => (agreement().activeView?.members ?? []).map(({ id }) => id);
-  const commit: GuestEditorDeps['commit'] = (request) => commitEdit({ ...deps, record }, request);
-  const editor = createGuestEditor({
-    ...deps,
-    commit: (request) =>
-      deps.coordinator() === undefined ? deps.rpc().forward('guest-edit', request) : commit(request),
-    self: self.id,
-    ledger,
-    members,
-    store,
-    peers,
-    synchronizer,
-    ports,
-    redact: (text) => deps.configManager().redact(text),
-  });
+  const stored = { ...deps, ledger, store, peers, synchronizer, ports, members };
+  const definition: GuestManager['definition'] = (name) => currentDefinition(stored, name);
+  const commit: GuestActions['commitEdit'] = (request) => commitEdit({ ...deps, record }, request);
+
+  function mediaOf({ service, resource }: KeptGuest): readonly DomainDisk[] {
+    const live = serviceEntry(ledger(), service)?.owner === self.id ? liveXml.get(resource.name) : undefined;
+    const disks = live === undefined ? [] : (parseDomain(live)?.disks ?? []);
+    return disks.filter(({ readonly, optional, source }) => readonly && !optional && source.startsWith('/'));
+  }
+
+  const commands = deps.reports.part('guests');
+  const inspections = new Set<Condition>();
+  async function tracked<T>(
+    work: Promise<T>,
+    added?: { readonly name: string; readonly who: string },
+  ): Promise<T> {
+    const since = clock.wall();
+    const until = since + CALLS['guests-here'].timeout + CALLS['guests-fit-here'].timeout;
+    const wait = condition('guest.inspecting', { added, since, until });
+    inspections.add(wait);
+    return work.finally(() => inspections.delete(wait));
+  }
 
   const inTurn = createQueue();
   const accept: GuestManager['acceptDevices'] = (request) =>
@@ -360,27 +355,48 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     );
 
   return {
-    definition: editor.definition,
-    storedState: (name) => storedState({ ...deps, ledger, store, peers, synchronizer, ports, members }, name),
-    edit: editor.edit,
+    definition,
+    storedState: (name) => storedState(stored, name),
+    async edit(command) {
+      const { message, problems, ...rest } = await commands.edit(command);
+      return { ...rest, ...redacted({ message, problems }) };
+    },
     acceptDevices: (request) =>
       deps.coordinator() === undefined
         ? deps.rpc().forward('guest-accept-devices', request)
         : accept(request),
-    texts: { storedDefinition, liveDefinition: (guest) => liveXml.get(guest) },
+    actions: {
+      definition,
+      async storedDefinitions(guests) {
+        const found = new Map<string, string>();
+        for (const guest of guests) {
+          const text = await storedDefinition(guest);
+          if (text !== undefined) found.set(guest, text);
+        }
+        return found;
+      },
+      liveMedia: () =>
+        new Map(
+          [...kept()]
+            .map(([name, guest]) => [name, mediaOf(guest)] as const)
+            .filter(([, media]) => media.length > 0),
+        ),
+      synchronize: (guest) => synchronize(stored, guest),
+      commitEdit: (request) =>
+        deps.coordinator() === undefined ? deps.rpc().forward('guest-edit', request) : commit(request),
+    },
     // libvirt's messages quote the addresses of other hosts, which may contain passwords.
     async look(...args) {
-      const { guests, ...rest } = await commands.look(...args);
+      const { guests, ...rest } = await tracked(commands.look(...args));
       return { ...redacted(rest), guests: await mapInSlices(clock, guests, redacted) };
     },
-    add: async (command) => redacted(await commands.add(command)),
+    add: async (command) => redacted(await tracked(commands.add(command), command)),
     async addSeveral(command) {
-      const { results, ...rest } = await commands.addSeveral(command);
+      const { results, ...rest } = await tracked(commands.addSeveral(command));
       return { ...redacted(rest), results: await mapInSlices(clock, results, redacted) };
     },
     devices: async (name) => redacted(await commands.devices(name)),
-    errorsOfChanged: async (next) => redacted(await commands.errorsOfChanged(next)),
-    waits: commands.waits,
+    waits: () => [...inspections],
     standbyInputs,
     standbyResults,
     async mayStart(guest, coming) {
@@ -396,8 +412,23 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     networks: node.guestNetworks ?? networks,
     storeDiskUsers: async (users) => (state === undefined ? undefined : notes.diskUsers(users)),
     handlers: {
-      ...commands.handlers,
-      ...editor.handlers,
+      async 'guests-fit-here'(question) {
+        const routes = question.guests.map((guest) => guest.peers);
+        const [fits, reached] = await Promise.all([
+          standbyResults.swept().then(() => deps.reports.part('trials').fits(question)),
+          routes.flat().length === 0 ? [] : deps.reports.part('migrations').reach(routes),
+          deps.disks.refresh(),
+        ]);
+        const names = question.guests.map((guest) => parseDomain(guest.definition)?.name);
+        const amended = fits.guests.map((fit) => {
+          const index = names.indexOf(fit.name);
+          return devices.amend(
+            { ...fit, peers: reached[index] ?? [] },
+            question.guests[index]?.definition ?? '',
+          );
+        });
+        return { ...fits, guests: await Promise.all(amended) };
+      },
       'guest-edit': commit,
       'guest-accept-devices': accept,
       'guest-replacements': async ({ guest }) => ({
@@ -439,7 +470,6 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       if (state === undefined) return;
       standbyResults.start();
       if (node.isCoreOnly === true) standbyResults.withdraw();
-      void sweepCheckedCopy(ports.files, virshAt(ports, QEMU_URI));
       void restrictMedia(ports.commands).then(
         (error) => error && log.warn({ error }, 'cannot restrict the access to the copies of CD images'),
       );

@@ -4,8 +4,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { runScript } from '#src/libvirt/shell.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { isSameDisk } from '#src/preflight/disks/fingerprint.ts';
-import { belongsToHost } from '#src/preflight/guests/fit-check.ts';
-import { storageFor } from '#src/preflight/provided.ts';
+import { isHostPath, storageFor } from '#src/preflight/provided.ts';
 import type { DeviceCheck } from './device-check.ts';
 import { isEligible } from './standby-rules.ts';
 
@@ -28,7 +27,7 @@ export async function isSharedDisk(deps: SharedDisksDeps, guest: string, source:
   const config = deps.config();
   const { drbd, ...provided } = storageFor(config, guest);
   // The other nodes get such a disk only together with the service.
-  if (!belongsToHost(source, provided)) return true;
+  if (!isHostPath(source, provided)) return true;
   const script = { script: IS_DRBD_DEVICE, args: [source, ...drbd], timeout: TIMEOUT };
   if (drbd.length > 0 && !((await runScript(deps.commands, script)) instanceof Error)) return true;
   const own = await deps.devices.identify(source);

@@ -3,25 +3,30 @@
  * process, so all arguments and results must be plain data.
  */
 import type { HandlersOf } from '#src/api/operations.ts';
-import type { ConfigPreview } from '#src/api/types/config-results.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
+import type { ConfigNodeCheck, ConfigPreview } from '#src/api/types/config-results.ts';
 import type { StrayCopy } from '#src/api/types/doctor.ts';
-import type { FitQuestion, GuestFinding, HostFits } from '#src/api/types/guest-checks.ts';
+import type { FitQuestion, GuestFinding, HostFits, PeerReach } from '#src/api/types/guest-checks.ts';
 import type { HostFacts } from '#src/api/types/host-facts.ts';
 import type { Readiness } from '#src/api/types/readiness.ts';
 import type { BackupsStatus, ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { CallError } from '#src/cluster/base/call-error.ts';
-import type { MemberPreview } from '#src/cluster/base/call-schemas.ts';
-import type { CallHandlers, CallName, CallTo } from '#src/cluster/base/calls.ts';
+import type { MemberPreview, MigrationFault } from '#src/cluster/base/call-schemas.ts';
+import type { ArgumentOf, CallHandlers, CallName, CallTo } from '#src/cluster/base/calls.ts';
 import type { TextToCheck } from '#src/cluster/base/configuration.ts';
 import type { EventLog } from '#src/cluster/base/event-log.ts';
 import type { ProbeFinding } from '#src/cluster/base/probe-report.ts';
+import type { DiskManager } from '#src/cluster/disks/manager.ts';
 import type { DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
+import type { StreamPorts } from '#src/cluster/health/stream-ports.ts';
 import { CLUSTER_ID, DIFFERENCES, isBackupKey, isWebKey } from '#src/cluster/ledger/reporting-keys.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
+import type { MoveObstacle } from '#src/cluster/services/device-obstacles.ts';
 import type { EventScope } from '#src/conditions/events/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, ConfigProblem, NodeConfig } from '#src/config/model.ts';
+import type { DomainDisk } from '#src/libvirt/domain-xml.ts';
 import type { PeerKeys } from '#src/membership/key-rotation.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 import type { ExtraChecks, RequirementsResult } from '#src/preflight/service-fitness.ts';
@@ -33,8 +38,10 @@ import type { CoreState, Observations } from './view.ts';
 export interface PartRules {
   /** The name of the feature in messages. */
   readonly feature: string;
-  /** The calls between nodes that the part answers. It may send no others. */
+  /** The calls between nodes that the part answers, and may send. */
   readonly calls: readonly CallName[];
+  /** The calls of the core or of another part that the part may send too. */
+  readonly sends?: readonly CallName[];
   /** Selects the ledger records that the part may write. */
   readonly owns?: (key: string) => boolean;
 }
@@ -46,6 +53,12 @@ export const PARTS = {
   notifications: { feature: 'event notification', calls: [] },
   host: { feature: 'the host check', calls: [] },
   trials: { feature: 'the guest check (trial starts)', calls: [] },
+  migrations: { feature: 'the migration check', calls: ['check-migration', 'missing-paths'] },
+  guests: {
+    feature: 'picket guest',
+    calls: ['guests-here', 'guest-devices', 'guest-check-definition'],
+    sends: ['guests-fit-here', 'check-migration', 'guest-sync'],
+  },
   io: { feature: "the monitoring of the guests' I/O", calls: [] },
   verify: {
     feature: 'the periodic verification of DRBD copies',
@@ -58,6 +71,7 @@ export const PARTS = {
   diagnostics: {
     feature: 'diagnostics (doctor and report)',
     calls: ['doctor', 'doctor-publish', 'host-summary', 'check-devices', 'ports', 'notify-test', 'report'],
+    sends: ['check-migration'],
   },
   backups: {
     feature: 'backup tracking',
@@ -98,6 +112,20 @@ interface OwnMethods {
   readonly trials: {
     /** Checks the guests for doctor or `picket guest add`, and publishes the results of the managed ones. */
     fits(question: FitQuestion): Promise<HostFits>;
+  };
+  readonly migrations: {
+    /** Tests the connections after a change on a peer. A fault causes a warning once a second test confirms it. */
+    retest(): void;
+    /** Tests the routes that are new in that configuration, without changing the warnings. */
+    predict(next: ClusterConfig): Promise<readonly MigrationFault[]>;
+    /** Tests the routes of each guest that is not managed yet, without changing the warnings. */
+    reach(
+      guests: readonly FitQuestion['guests'][number]['peers'][],
+    ): Promise<readonly (readonly PeerReach[])[]>;
+  };
+  readonly guests: Pick<HandlersOf<'guests'>, 'look' | 'devices' | 'add' | 'addSeveral' | 'edit'> & {
+    /** The errors that `picket guest add` would report for the guests that `next` adds or changes, one line each. */
+    errorsOfChanged(next: ClusterConfig): Promise<readonly string[]>;
   };
   readonly readiness: {
     /** Undefined without a view, and in a cluster of one node. */
@@ -142,8 +170,23 @@ export interface Fault {
   readonly isFatal?: boolean;
 }
 
-/** What a part can request from the core. None of these starts, stops or fences anything. */
-export interface Actions {
+/** What the guest commands and the migration checks need. A request covers many guests, because their rate is limited. */
+export interface GuestActions extends Pick<HandlersOf<'guests'>, 'definition'> {
+  /** Omits the guests without a stored definition. */
+  storedDefinitions(guests: readonly string[]): Promise<ReadonlyMap<string, string>>;
+  /** The read-only disks that each guest on this node needs as it is running now. */
+  liveMedia(): ReadonlyMap<string, readonly DomainDisk[]>;
+  /** See guests/stored-state.ts. */
+  synchronize(guest: string): Promise<string | undefined>;
+  /** Passes a checked definition to the coordinator; see guests/edit-commit.ts. */
+  commitEdit(request: ArgumentOf<'guest-edit'>): Promise<CommandResult>;
+}
+
+/**
+ * What a part can request from the core. None of these starts, stops or fences anything, except that `applyConfig` and
+ * `commitEdit` execute an operator's command. Only the guest commands may use those two.
+ */
+export interface Actions extends GuestActions {
   readonly emit: EventLog['emit'];
   /** See CoreState.memos. */
   remember(key: string, json: string): void;
@@ -184,8 +227,15 @@ export interface Actions {
   findStrays(limit: Millis): Promise<{ readonly strays: readonly StrayCopy[]; readonly isComplete: boolean }>;
   readonly refreshDevices: DeviceWatch['refresh'];
   refreshConnections(): Promise<void>;
-  /** See MigrationWatch.retest. */
-  retestConnections(): void;
+  readonly testStream: StreamPorts['test'];
+  deviceObstacles(moves: readonly Pick<MoveObstacle, 'service' | 'to'>[]): Promise<readonly MoveObstacle[]>;
+  readonly diskConflicts: DiskManager['conflictsOf'];
+  /** Whether this node's cluster.xml differs from the active version. */
+  hasEditedFile(): Promise<boolean>;
+  diffConfig(text: string): ReturnType<HandlersOf<'config'>['diff']>;
+  checkHosts(what: TextToCheck): Promise<readonly ConfigNodeCheck[]>;
+  /** See ConfigManager.apply. */
+  readonly applyConfig: HandlersOf<'config'>['push'];
 }
 
 /** A notice may arrive together with a later state, so it includes the facts that applied when it was sent. */

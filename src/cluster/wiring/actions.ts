@@ -5,6 +5,7 @@ import { result } from '#src/cluster/base/result.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { type Actions, PARTS, type PartName, type PartRules } from '#src/cluster/reporter/contract.ts';
+import { deviceObstacles } from '#src/cluster/services/device-obstacles.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { keysOfPeers } from '#src/membership/key-rotation.ts';
 import type { NodeParts } from './parts.ts';
@@ -25,14 +26,22 @@ function sizeOf(values: Iterable<readonly [string, unknown]>): number {
 export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordinator | undefined): Actions {
   const { node, membership, configManager, rpc } = parts;
   const { standbyInputs, standbyResults } = parts.guests;
-  const { calls, owns }: PartRules = PARTS[part];
+  const { calls, sends = [], owns }: PartRules = PARTS[part];
 
   function own<Name extends CallName>(name: Name): Name {
-    if (!calls.includes(name)) throw new Error(`${part} must not send the call ${name}`);
+    if (![...calls, ...sends].includes(name)) throw new Error(`${part} must not send the call ${name}`);
     return name;
   }
 
+  function asOperator<Command>(command: Command): Command {
+    if (part !== 'guests') throw new Error(`${part} must not execute an operator's command`);
+    return command;
+  }
+
   return {
+    ...parts.guests.actions,
+    commitEdit: (request) => parts.guests.actions.commitEdit(asOperator(request)),
+    applyConfig: (command) => configManager.apply(asOperator(command)),
     emit(event, scope) {
       if (JSON.stringify(event).length > MAX_EVENT_CHARACTERS)
         throw new Error(`the event ${event.name} is too large`);
@@ -90,8 +99,20 @@ export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordin
     },
     findStrays: parts.findStrays,
     refreshDevices: (limit) => parts.watches.devices.refresh(limit),
-    refreshConnections: async () =>
-      void (await Promise.all([parts.connections?.refresh(), parts.watches.sessionPorts?.refresh()])),
-    retestConnections: () => parts.connections?.retest(),
+    refreshConnections: async () => void (await parts.watches.sessionPorts?.refresh()),
+    testStream: async (...request) => parts.streams?.test(...request) ?? 'untested',
+    deviceObstacles: async (moves) =>
+      (
+        await Promise.all(
+          moves.map(({ service, to }) => deviceObstacles({ ...parts, rpc: () => rpc }, [service], [to])),
+        )
+      ).flat(),
+    diskConflicts: parts.disks.conflictsOf,
+    async hasEditedFile() {
+      const { configuration: file } = await configManager.localConfig.reread();
+      return file !== undefined && file.digest !== configManager.digest;
+    },
+    diffConfig: (text) => configManager.diff(text, 'cluster.xml'),
+    checkHosts: (what) => Promise.all(configManager.checkAll(what)),
   };
 }

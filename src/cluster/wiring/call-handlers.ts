@@ -43,16 +43,9 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
     'config-push': async (command) => ({ ...(await control.config.push(command)), owner: null }),
     reboot: directives.reboots.handleAsCoordinator,
     reset: directives.reboots.handleAsCoordinator,
-    'check-migration': guard(
-      async () => ({
-        faults: (await parts.connections?.refresh()) ?? [],
-        oneWay: parts.connections?.oneWay() ?? [],
-      }),
-      refuse,
-    ),
     'migration-port': guard(
       async (...call: Parameters<CallHandlers['migration-port']>) =>
-        parts.connections?.streams?.answer(...call) ?? { range: '' },
+        parts.streams?.answer(...call) ?? { range: '' },
       refuse,
     ),
     async 'check-cancel'({ service }) {

@@ -46,6 +46,7 @@ import { type ClusterRpcDeps, createClusterRpc } from '../calls/transport.ts';
 import { createDaemonControl } from '../config/daemon-control.ts';
 import { createReplication } from '../drbd/replication.ts';
 import { whyBarred } from '../fencing/barred-peers.ts';
+import { createStreamPorts } from '../health/stream-ports.ts';
 import { createLockspaceManager } from '../lockspaces/manager.ts';
 import { createDeparture } from '../operations/departure.ts';
 import { createPlannedReboots } from '../operations/reboot/planned-reboots.ts';
@@ -54,7 +55,6 @@ import { createOperationTracker } from '../operations/tracker.ts';
 import { createStrayGuard } from '../services/stray-guard.ts';
 import { wireDrbd } from './drbd.ts';
 import { wireLocalServices } from './local-services.ts';
-import { wireMigrationWatch } from './migration.ts';
 import { createWatches } from './monitors.ts';
 import type { NodeParts } from './parts.ts';
 
@@ -226,7 +226,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
             ...target,
             isShared: node.isSharedNetwork,
             async blockedPort(data): Promise<string | undefined> {
-              const found = await connections?.streams?.test(nodeId, data, 'failed');
+              const found = await streams?.test(nodeId, data, 'failed');
               return typeof found === 'object' ? `${found.cause}. To fix this, ${found.fix.text}` : undefined;
             },
           }
@@ -264,8 +264,6 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     ...shared,
     configManager,
     watches: () => watches,
-    guestErrors: (next) => guests.errorsOfChanged(next),
-    migrationFaults: async (next) => (await connections?.predict(next)) ?? [],
   });
   const rolling = createRollingChanges({
     preview,
@@ -306,16 +304,12 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     configManager: () => configManager,
     disks,
     warn: hooks.warn,
-    reach: async (peers) => (await connections?.reach(peers)) ?? [],
     checked: (unfit) => watches.fitness.standbyChecked(unfit),
   });
-  const connections: NodeParts['connections'] = wireMigrationWatch(
-    context,
-    node,
-    configManager.redact,
-    reports.guard('checks'),
-    guests.texts,
-  );
+  const hasLibvirt = node.guestsDirectory !== undefined;
+  const streams = hasLibvirt
+    ? ports.probes && createStreamPorts({ ...context, ports, probes: ports.probes })
+    : undefined;
   const strays = createStrayGuard(node, local, configManager, membership, rpc);
   const replication = createReplication(shared, node.drbd);
   const departure = createDeparture({
@@ -338,7 +332,6 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     copies: drbd.copies,
     guests: guests.networks,
     storage: disks.storage,
-    connections,
     strays,
     redact: configManager.redact,
     ownWarnings: () => [
@@ -348,7 +341,6 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       ...drbd.diskWarnings(),
       ...reports.faults(),
       ...reports.warnings(),
-      ...(connections?.warnings() ?? []),
       ...local.warnings().filter(isSharedResourceWarning),
     ],
   });
@@ -356,9 +348,9 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     ...shared,
     reboot: directives.reboots.execute,
     testFencing: watches.tests.run,
-    hasLibvirt: connections !== undefined,
+    hasLibvirt,
   });
-  const moves = createPlannedMoves({ ...shared, agents: node.agents, hasLibvirt: connections !== undefined });
+  const moves = createPlannedMoves({ ...shared, agents: node.agents, hasLibvirt });
 
   function resumes(): boolean {
     return watches.lifeSign.since() !== undefined;
@@ -384,7 +376,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     node,
     changes,
     configManager,
-    connections,
+    streams,
     local,
     membership,
     rpc,

@@ -25,6 +25,7 @@ import type { Containment } from '../fencing/containment.ts';
 import type { FenceTimes } from '../fencing/fence-times.ts';
 import type { Refutation } from '../fencing/refutation.ts';
 import type { GuestManager } from '../guests/manager.ts';
+import type { StreamPorts } from '../health/stream-ports.ts';
 import type { LockspaceManager } from '../lockspaces/manager.ts';
 import type { Departure } from '../operations/departure.ts';
 import type { PlannedReboots } from '../operations/reboot/planned-reboots.ts';
@@ -33,7 +34,6 @@ import type { OperationTracker } from '../operations/tracker.ts';
 import type { QuorumController } from '../quorum/controller.ts';
 import type { OrderExecutor } from '../services/order-executor.ts';
 import type { RunningMigrations } from '../services/running-migrations.ts';
-import type { Connections } from './migration.ts';
 import type { Watches } from './monitors.ts';
 
 export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
@@ -64,7 +64,7 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly disks: DiskManager;
   readonly guests: GuestManager;
   /** Absent on a node without libvirt. */
-  readonly connections: Connections | undefined;
+  readonly streams: StreamPorts | undefined;
   readonly findStrays: Actions['findStrays'];
   readonly replication: Replication;
   readonly departure: Departure;

@@ -2,12 +2,14 @@
  * Checks that a guest's disks exist on this host, and identifies them. The same path may refer to different disks on
  * two hosts, so disks are identified by their LUN, logical volume or DRBD resource.
  */
+
 import { error, type GuestFinding, type HostDisk, unverified } from '#src/api/types/guest-checks.ts';
 import type { Commands, Files, HostError, Millis } from '#src/base/ports.ts';
 import type { DomainDefinition, DomainDisk } from '#src/libvirt/domain-xml.ts';
 import { MEDIA_DIRECTORY } from '#src/libvirt/host-paths.ts';
 import { lockKindOn, SHARED } from '#src/libvirt/image-locks.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
+import { isOnVolume } from '../provided.ts';
 
 export interface HostPorts {
   readonly commands: Pick<Commands, 'run'>;
@@ -37,7 +39,7 @@ export async function disksHere(
   const devices = await drbdDevices(ports, drbd);
   const inspected: Inspection[] = [];
   for (const disk of domain.disks) {
-    const comesLater = volumes.some((volume) => isOn(volume, disk.source));
+    const comesLater = volumes.some((volume) => isOnVolume(volume, disk.source));
     inspected.push(
       await inspectDisk(
         ports,
@@ -51,13 +53,6 @@ export async function disksHere(
   const findings = inspected.flatMap(([, found]) => found);
   const writable = inspected.flatMap(([, , numbers]) => numbers ?? []);
   return { disks, findings: [...findings, ...drbdFindings(disks, drbd, devices)], writable };
-}
-
-/** `volume` is the path of a logical volume, or the path prefix of a whole volume group. */
-export function isOn(volume: string, path: string): boolean {
-  if (path === volume) return true;
-  // Device mapper doubles the dashes in a name, so a second dash means a different group with a longer name.
-  return /[/-]$/.test(volume) && path.startsWith(volume) && path[volume.length] !== '-';
 }
 
 type GuestDisk = DomainDisk & { readonly guest: string; readonly node: string };

@@ -18,11 +18,11 @@ import { isLibvirtState } from '#src/preflight/guests/firmware-state.ts';
 import type { AskPorts } from '../ask-host.ts';
 import { missingMounts } from '../mounts.ts';
 import { inspectPaths } from '../paths.ts';
-import type { Provided } from '../provided.ts';
+import { isHostPath, type Provided } from '../provided.ts';
 import { inspectBackingFiles } from './backing-files.ts';
 import { configuredRoutes } from './connection.ts';
 import { accessFindings } from './disk-access.ts';
-import { type DisksHere, disksHere, type HostPorts, isOn } from './disk-check.ts';
+import { type DisksHere, disksHere, type HostPorts } from './disk-check.ts';
 import { stateFindings } from './host-bound-state.ts';
 import { readOnlyPaths } from './host-obstacles.ts';
 import { type Inspected, inspectResources } from './host-resources.ts';
@@ -84,19 +84,10 @@ export async function standbyFit(
   return { findings, disks, required: required.filter(isPath), written, indicators, writable, omitted };
 }
 
-/** Whether the path is valid on this host while the guest's service runs elsewhere. */
-export function belongsToHost(path: string, provided: Provided): boolean {
-  return (
-    provided !== 'anything' &&
-    !provided.directories.some((one) => `${path}/`.startsWith(`${one}/`)) &&
-    !provided.volumes.some((one) => isOn(one, path))
-  );
-}
-
 function withoutProvided(domain: DomainDefinition, provided: Provided): DomainDefinition {
   if (provided === 'anything') return { ...domain, disks: [], files: [], hostPaths: [], networks: [] };
   const { directories, volumes } = provided;
-  const isOwn = (path: string): boolean => belongsToHost(path, provided);
+  const isOwn = (path: string): boolean => isHostPath(path, provided);
   return {
     ...domain,
     // The path of a pool's volume is unknown while the pool's storage is not active.
@@ -148,7 +139,7 @@ export async function fitOf(
 ): Promise<DisksHere & Inspected & Pick<StandbyFit, 'written' | 'omitted'>> {
   const { disks, findings, writable } = await disksHere(ports, virsh, domain, drbd, volumes, node);
   const tree = readTree(definition);
-  const backing = await inspectBackingFiles(ports, tree, disks, (path) => belongsToHost(path, provided));
+  const backing = await inspectBackingFiles(ports, tree, disks, (path) => isHostPath(path, provided));
   const resources = await inspectResources(ports, tree, provided);
   const use = await inspectUse(ports, withoutProvided(domain, provided), tree, disks, backing.paths);
   const all = [

@@ -74,9 +74,3 @@ async function twinFindings(virsh: Virsh, name: string, uuid: string): Promise<r
   const fix = `if that is its former name, run on this host: virsh undefine --keep-nvram --snapshots-metadata ${other}`;
   return [error(`libvirt cannot define the guest, because ${other} has the same UUID`, fix)];
 }
-
-/** Whether `virsh managedsave` left a memory image of the guest on this host. Never rejects. */
-export async function hasManagedSave(virsh: Virsh, guest: string): Promise<boolean> {
-  const listed = await virsh(['list', '--name', '--all', '--with-managed-save']);
-  return listed.kind === 'done' && listed.stdout.split('\n').includes(guest);
-}

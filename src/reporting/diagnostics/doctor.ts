@@ -117,7 +117,11 @@ export function createNodeDoctor(deps: PartContext, watch: HostWatch): NodeDocto
   }
 
   async function answerDevices(): Promise<{ readonly silent: readonly string[] }> {
-    const connections = waitAtMost(clock, DEVICES_MS, core.refreshConnections());
+    const connections = waitAtMost(
+      clock,
+      DEVICES_MS,
+      Promise.all([core.refreshConnections(), deps.rpc().ask(deps.self, 'check-migration', {})]),
+    );
     const silent = (await core.refreshDevices(DEVICES_MS)).map(
       ({ node: target, device }) =>
         `fence device ${device} of ${target} has not responded yet, so fencing may fail`,

@@ -220,7 +220,8 @@ export function createHostWatch(deps: PartContext): HostWatch {
           const boot = `${id} ${incarnation.boot}`;
           const before = logins.get(boot);
           // A login is too expensive to test every minute, so a change on the peer triggers the test.
-          if (before && reply.logins && before !== reply.logins) void core.retestConnections();
+          if (before && reply.logins && before !== reply.logins)
+            deps.use('migrations', (part) => part.retest());
           logins.set(boot, reply.logins ?? before);
           const unsure = (clock.now() - sent) / 2;
           const offset = reply.wall && { ahead: Math.round(reply.wall + unsure - clock.wall()), unsure };

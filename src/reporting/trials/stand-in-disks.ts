@@ -2,8 +2,8 @@
 import { descendants, find, type XmlNode } from '#src/base/xml/tree.ts';
 import { diskOf } from '#src/libvirt/domain-xml.ts';
 import { SCRATCH } from '#src/libvirt/stand-in-name.ts';
-import { belongsToHost } from '#src/preflight/guests/fit-check.ts';
 import type { Provided } from '#src/preflight/provided.ts';
+import { isHostPath } from '#src/preflight/provided.ts';
 import {
   attributesOf,
   COMMON,
@@ -112,7 +112,7 @@ function mayOpen(source: XmlNode, provided: Provided): boolean {
   return (
     PROTOCOLS.includes(source.attributes['protocol'] ?? '') &&
     provided !== 'anything' &&
-    paths.every((path) => belongsToHost(path, provided))
+    paths.every((path) => isHostPath(path, provided))
   );
 }
 

@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest';
 import { good } from '#src/admin/setup/cluster-files.ts';
 import type { Command } from '#src/base/ports.ts';
-import { createMigrationWatch } from '#src/cluster/guests/migration-watch.ts';
 import { createClock } from '#src/host/clock.ts';
 import { testConnection, testMigrationTarget } from '#src/preflight/guests/connection.ts';
 import { findPeers } from '#src/preflight/guests/fit-check.ts';
+import { createMigrationWatch } from '#src/reporting/migrations/migration-watch.ts';
 
 const [LAN, CABLE] = ['192.0.2.2', '198.51.100.2'];
 const REFUSAL =

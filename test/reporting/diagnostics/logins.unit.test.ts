@@ -8,7 +8,7 @@ test.each(['sshd', 'libvirtd'])(
   async (daemon) => {
     const { context } = fakeContext([], () => '');
     const peer = { boot: 'a', started: 1 };
-    const retestConnections = vi.fn();
+    const retest = vi.fn();
     const stat = async (path: string) => ({ changed: path === `/run/${daemon}.pid` ? peer.started : 0 });
     const remote = createHostWatch({
       ...context,
@@ -17,7 +17,7 @@ test.each(['sshd', 'libvirtd'])(
     } as never);
     const watch = createHostWatch({
       ...context,
-      core: { retestConnections },
+      use: (_: string, call: (part: object) => void) => call({ retest }),
       state: { view: { members: [{ id: 2, incarnation: peer }] } },
       rpc: () => ({
         ask: async () => ({ logins: (await remote.summary({ reinspect: false }, {} as never)).logins }),
@@ -27,7 +27,7 @@ test.each(['sshd', 'libvirtd'])(
     for (const change of [{}, {}, { started: 2 }, {}, { boot: 'b', started: 3 }]) {
       Object.assign(peer, change);
       await watch.compare({ silent: [], skewed: [], blocked: [] });
-      counts.push(retestConnections.mock.calls.length);
+      counts.push(retest.mock.calls.length);
     }
     watch.stop();
     expect(counts).toEqual([0, 0, 1, 1, 1]);

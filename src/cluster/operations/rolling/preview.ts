@@ -2,7 +2,7 @@
 import type { ConfigPreview } from '#src/api/types/config-results.ts';
 import { type Millis, NO_LOG, pause, waitAtMost } from '#src/base/ports.ts';
 import { mapTexts } from '#src/base/safe-text.ts';
-import type { MemberPreview, MigrationFault } from '#src/cluster/base/call-schemas.ts';
+import type { MemberPreview } from '#src/cluster/base/call-schemas.ts';
 import type { Configuration } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
@@ -15,6 +15,7 @@ import type { FitnessWatch } from '#src/cluster/health/fitness-watch.ts';
 import { unknownReadiness } from '#src/cluster/reporter/summary.ts';
 import type { Supervisor } from '#src/cluster/reporter/supervisor.ts';
 import { firstOf } from '#src/conditions/format.ts';
+import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { type DeviceTest, testDevice } from '#src/fencing/agents/calls.ts';
@@ -25,11 +26,7 @@ import { changedDevices, stoppedDependents, strandedServices } from './change-ef
 export interface PreviewDeps extends NodeContext {
   readonly node: NodeDeps;
   readonly reports: Pick<Supervisor, 'query'>;
-  readonly configManager: Pick<ConfigManager, 'localConfig' | 'checkAll'>;
-  /** See GuestCommands.errorsOfChanged. */
-  readonly guestErrors: (next: ClusterConfig) => Promise<readonly string[]>;
-  /** See MigrationWatch.predict. */
-  readonly migrationFaults: (next: ClusterConfig) => Promise<readonly MigrationFault[]>;
+  readonly configManager: Pick<ConfigManager, 'localConfig' | 'checkAll' | 'redact'>;
   readonly watches: () => {
     readonly fitness: Pick<FitnessWatch, 'predict'>;
     readonly tests: Pick<FenceTests, 'identities'>;
@@ -84,8 +81,25 @@ export function createPreview(deps: PreviewDeps): Preview {
     return client.state.reachable;
   }
 
+  async function checkGuests(next: ClusterConfig): Promise<readonly string[]> {
+    if (guestsOf(next).size === 0) return [];
+    const errors = await deps.reports.query(
+      'guests',
+      (part) => part.errorsOfChanged(next),
+      () => undefined,
+      DEVICE_MS,
+    );
+    return errors?.map(configManager.redact) ?? [GUESTS_UNCHECKED];
+  }
+
   async function testMigrations(next: ClusterConfig): Promise<readonly string[]> {
-    const faults = await waitAtMost(clock, DEVICE_MS, deps.migrationFaults(next));
+    if (guestsOf(next).size === 0) return [];
+    const faults = await deps.reports.query(
+      'migrations',
+      (part) => part.predict(next),
+      () => undefined,
+      DEVICE_MS,
+    );
     return (
       faults?.map(
         ({ services, cause, fix }) =>
@@ -121,9 +135,9 @@ export function createPreview(deps: PreviewDeps): Preview {
       const ids = members.map(({ id }) => id);
       const nodes = next.nodes.filter(({ id }) => ids.includes(id));
       const changed = changedDevices(active(), next);
-      const [hosts, guests = [GUESTS_UNCHECKED], known = [], replies] = await Promise.all([
+      const [hosts, guests, known = [], replies] = await Promise.all([
         Promise.all(configManager.checkAll({ text, name }, nodes)),
-        waitAtMost(clock, DEVICE_MS, deps.guestErrors(next)),
+        checkGuests(next),
         waitAtMost(clock, DEVICE_MS, tests.identities(changed.length > 0 ? members : [])),
         Promise.all(
           nodes.map(async (from) => ({ from, reply: await deps.rpc().ask(from.id, 'preview', { text }) })),

@@ -1,7 +1,7 @@
 /** When a node compares its guests' CPUs with those of its peers, and what it predicts. */
 import { expect, test } from 'vitest';
-import { createCpuWatch } from '#src/cluster/guests/cpu-watch.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
+import { createCpuWatch } from '#src/reporting/migrations/cpu-watch.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { scriptLibvirt } from '#test/agents/vm/scripted-libvirt.ts';
 import { capabilities, liveXml, MODEL, PASSTHROUGH } from '#test/libvirt/cpu-samples.ts';

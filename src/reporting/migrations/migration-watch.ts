@@ -8,10 +8,11 @@ import type { Millis } from '#src/base/ports.ts';
 import { mapTexts } from '#src/base/safe-text.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { type GuardDeps, skip, unguarded } from '#src/cluster/base/guard.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
+import type { StreamPorts } from '#src/cluster/health/stream-ports.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { lastTrials } from '#src/cluster/ledger/trial-records.ts';
+import type { Methods } from '#src/cluster/reporter/contract.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { BlockedStream } from '#src/conditions/firewall.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -32,8 +33,7 @@ import { migratable } from '#src/resources/migratable.ts';
 import type { LiveMedia } from './live-media.ts';
 
 export interface MigrationWatchDeps
-  extends GuardDeps,
-    Pick<NodeContext, 'self' | 'clock' | 'config' | 'ledger' | 'nodeName'> {
+  extends Pick<NodeContext, 'self' | 'clock' | 'config' | 'ledger' | 'nodeName'> {
   readonly agents: AgentRegistry;
   /** The members of the active view. */
   readonly members: () => readonly NodeId[];
@@ -43,15 +43,13 @@ export interface MigrationWatchDeps
     to: NodeConfig,
     config: ClusterConfig,
   ) => Promise<readonly Route[]>;
-  /** See health/stream-ports.ts. */
-  readonly streams:
-    | { test(to: NodeId, data: string, end: 'first' | 'last'): Promise<BlockedStream | 'open' | 'untested'> }
-    | undefined;
+  /** See cluster/health/stream-ports.ts. */
+  readonly streams: Pick<StreamPorts, 'test'>;
   readonly isShared?: MigrationTarget['isShared'];
   /** Never rejects. */
   readonly connect: (uri: string) => Promise<ConnectionTest>;
   readonly media: LiveMedia;
-  readonly redact: (text: string) => string;
+  readonly redactor: () => Promise<(text: string) => string>;
 }
 
 /** A guest that may migrate from this node to the member `to`. */
@@ -64,15 +62,10 @@ export interface Candidate {
 }
 
 export interface MigrationWatch
-  extends Required<Pick<Monitor, 'start' | 'reloaded' | 'follow' | 'warnings' | 'stop'>> {
+  extends Required<Pick<Monitor, 'start' | 'reloaded' | 'follow' | 'warnings' | 'stop'>>,
+    Pick<Methods<'migrations'>, 'retest' | 'predict' | 'reach'> {
   /** Tests the connections to all members now. Never rejects. */
   refresh(): Promise<readonly MigrationFault[]>;
-  /** Tests the connections after a change on a peer. A fault causes a warning once a second test confirms it. */
-  retest(): void;
-  /** Tests the routes that are new in that configuration, without changing the warnings. Never rejects. */
-  predict(next: ClusterConfig): Promise<readonly MigrationFault[]>;
-  /** Tests the routes of each guest that is not managed yet, without changing the warnings. Never rejects. */
-  reach(guests: readonly Peers[]): Promise<readonly (readonly PeerReach[])[]>;
   /** The guests that may migrate to each member. */
   candidates(): readonly Candidate[];
 }
@@ -108,19 +101,17 @@ interface Peer {
 }
 
 export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
-  const { self, clock, config, guard = unguarded } = deps;
+  const { self, clock, config } = deps;
   const peers = new Map<NodeId, Peer>();
   /** The nodes that had a warning when they left. It must return before the alerts treat it as resolved. */
   const suspects = new Set<NodeId>();
   const failedUris = new Set<string>();
   const blockedStreams = new Map<string, BlockedStream>();
   let migrating: readonly string[] = [];
+  let lastFailure: Millis = 0;
   let media = '';
   let reloads = 0;
-  const loop = createLoop(
-    clock,
-    guard(round, () => TICK_MS),
-  );
+  const loop = createLoop(clock, round);
 
   function migrants(active: ClusterConfig, to: NodeId) {
     return [...guestsOf(active).values()].filter(({ service }) => {
@@ -138,8 +129,8 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
     isThorough: boolean,
   ): Promise<BlockedStream | undefined> {
     const isOpen =
-      !isThorough && !blockedStreams.has(data) && (await deps.streams?.test(to, data, 'last')) === 'open';
-    const result = isOpen ? 'open' : await deps.streams?.test(to, data, 'first');
+      !isThorough && !blockedStreams.has(data) && (await deps.streams.test(to, data, 'last')) === 'open';
+    const result = isOpen ? 'open' : await deps.streams.test(to, data, 'first');
     if (result === 'open') blockedStreams.delete(data);
     else if (typeof result === 'object') blockedStreams.set(data, result);
     return blockedStreams.get(data);
@@ -195,10 +186,11 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
       })),
     );
     const from = deps.nodeName(self);
+    const redact = await deps.redactor();
     return [...Map.groupBy(results, ({ failure }) => failure)].flatMap(([failure, same]) => {
       if (failure === undefined) return [];
       const fault = 'cause' in failure ? failure : connectionFault(from, to.name, failure);
-      return mapTexts({ to: to.id, services: same.map(({ service }) => service), ...fault }, deps.redact);
+      return mapTexts({ to: to.id, services: same.map(({ service }) => service), ...fault }, redact);
     });
   }
 
@@ -231,27 +223,20 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
     if (peer.testing !== undefined) return peer.testing;
     const { change } = peer;
     peer.change = undefined;
-    peer.testing = findCurrentFaults(node.id, peer.isThorough === true).then(
-      (faults) => {
-        peer.testing = undefined;
-        peer.isThorough = false;
-        if (peer.faults.length + faults.length > 0) peer.explainedAt = clock.wall();
-        peer.faults = faults;
-        // A timeout may only mean that a host is busy, so it takes twice as many to cause a warning.
-        const weight = faults.every(({ timedOut }) => timedOut) ? 0.5 : 1;
-        peer.failures = faults.length === 0 ? 0 : peer.failures + weight;
-        const retry = Math.min(RETRY_MS * 2 ** Math.ceil(peer.failures - 1), LONGEST_RETRY_MS);
-        peer.dueAt = clock.now() + (faults.length === 0 ? INTERVAL_MS : retry);
-        if (change !== 'settings' || peer.failures !== 1) return;
-        peer.failures = FAILURES_TO_WARN - 1;
-        peer.dueAt = clock.now() + CONFIRM_MS;
-      },
-      (error: unknown) => {
-        peer.testing = undefined;
-        peer.dueAt = clock.now() + LONGEST_RETRY_MS;
-        throw error;
-      },
-    );
+    peer.testing = findCurrentFaults(node.id, peer.isThorough === true).then((faults) => {
+      peer.testing = undefined;
+      peer.isThorough = false;
+      if (peer.faults.length + faults.length > 0) peer.explainedAt = clock.wall();
+      peer.faults = faults;
+      // A timeout may only mean that a host is busy, so it takes twice as many to cause a warning.
+      const weight = faults.every(({ timedOut }) => timedOut) ? 0.5 : 1;
+      peer.failures = faults.length === 0 ? 0 : peer.failures + weight;
+      const retry = Math.min(RETRY_MS * 2 ** Math.ceil(peer.failures - 1), LONGEST_RETRY_MS);
+      peer.dueAt = clock.now() + (faults.length === 0 ? INTERVAL_MS : retry);
+      if (change !== 'settings' || peer.failures !== 1) return;
+      peer.failures = FAILURES_TO_WARN - 1;
+      peer.dueAt = clock.now() + CONFIRM_MS;
+    });
     return peer.testing;
   }
 
@@ -291,12 +276,11 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
     });
   }
 
-  function round(): Millis {
-    const inserted = deps.media.state();
+  async function round(): Promise<Millis> {
+    const inserted = await deps.media.state();
     if (inserted !== media) for (const peer of peers.values()) peer.change ??= 'media';
     media = inserted;
-    for (const [node, peer] of current())
-      if (peer.change || clock.now() >= peer.dueAt) void guard(test, skip)(node, peer);
+    for (const [node, peer] of current()) if (peer.change || clock.now() >= peer.dueAt) void test(node, peer);
     return TICK_MS;
   }
 
@@ -318,12 +302,15 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
     follow() {
       const entryOf = (service: string) => serviceEntry(deps.ledger(), service);
       const ended = migrating.map(entryOf).filter((entry) => entry?.state !== 'migrating');
-      const hasFailed = ended.some((entry) => entry?.owner === self);
-      if (ended.length > 0) testSoon(({ failures }) => hasFailed || failures > 0);
-      migrating = [...guestsOf(config()).values()].flatMap(({ service }) => {
-        const entry = entryOf(service);
-        return entry?.state === 'migrating' && entry.owner === self ? service : [];
-      });
+      const own = [...guestsOf(config()).values()].flatMap(({ service }) =>
+        entryOf(service)?.owner === self ? service : [],
+      );
+      // The notices are batched, so a migration can begin and fail between two of them.
+      const failedAt = Math.max(lastFailure, ...own.map((one) => entryOf(one)?.notTo?.at(-1)?.at ?? 0));
+      const hasFailed = failedAt > lastFailure || ended.some((entry) => entry?.owner === self);
+      if (hasFailed || ended.length > 0) testSoon(({ failures }) => hasFailed || failures > 0);
+      lastFailure = failedAt;
+      migrating = own.filter((service) => entryOf(service)?.state === 'migrating');
     },
     async refresh() {
       const all = current();

@@ -5,7 +5,6 @@
 import type { Millis } from '#src/base/ports.ts';
 import { createQueue } from '#src/base/queue.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
-import { unguarded } from '#src/cluster/base/guard.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -19,7 +18,7 @@ import type { NodeId } from '#src/membership/types.ts';
 import type { Candidate, MigrationWatchDeps } from './migration-watch.ts';
 
 export interface CpuWatchDeps
-  extends Pick<MigrationWatchDeps, 'self' | 'clock' | 'config' | 'ledger' | 'nodeName' | 'routes' | 'guard'> {
+  extends Pick<MigrationWatchDeps, 'self' | 'clock' | 'config' | 'ledger' | 'nodeName' | 'routes'> {
   readonly notes: CpuNotes;
   readonly candidates: () => readonly Candidate[];
   readonly localUri: (guest: ResourceConfig) => Promise<string>;
@@ -47,15 +46,12 @@ const INTERVAL_MS: Millis = 5 * 60_000;
 const RETRY_MS: Millis = 60_000;
 
 export function createCpuWatch(deps: CpuWatchDeps): CpuWatch {
-  const { self, clock, config, nodeName, guard = unguarded } = deps;
+  const { self, clock, config, nodeName } = deps;
   const queue = createQueue();
   let differences: readonly Difference[] = [];
   let compared = '';
   let dueAt: Millis = 0;
-  const loop = createLoop(
-    clock,
-    guard(round, () => RETRY_MS),
-  );
+  const loop = createLoop(clock, round);
 
   async function round(): Promise<Millis> {
     if (situation() !== compared || clock.now() >= dueAt) await queue(compareAll);

@@ -1,8 +1,8 @@
 /** The checks of an edited definition that need no libvirt. */
 import { expect, test } from 'vitest';
-import { locate, openConsoles, revertedImages, textProblems } from '#src/cluster/guests/edit-rules.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import { checkDefinition, sweepCheckedCopy } from '#src/preflight/guests/definition-check.ts';
+import { locate, openConsoles, revertedImages, textProblems } from '#src/reporting/guests/edit-rules.ts';
 
 const UUID = '0a81f5b2-8403-7b23-c8d6-21ccc2f80d6f';
 const STORED = `<domain type='kvm'>

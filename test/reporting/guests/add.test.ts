@@ -2,11 +2,12 @@
 import { expect, test } from 'vitest';
 import type { GuestFinding, GuestReport } from '#src/api/types/guest-checks.ts';
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
-import { addGuestToCluster } from '#src/cluster/guests/add.ts';
-import { addSeveralToCluster } from '#src/cluster/guests/add-several.ts';
-import { createGuestCommands } from '#src/cluster/guests/commands.ts';
 import { memoryKey } from '#src/cluster/ledger/memory-records.ts';
 import type { NewGuest } from '#src/cluster/reporter/predictions.ts';
+import type { CoreState } from '#src/cluster/reporter/view.ts';
+import { addGuestToCluster } from '#src/reporting/guests/add.ts';
+import { addSeveralToCluster } from '#src/reporting/guests/add-several.ts';
+import { createGuestCommands } from '#src/reporting/guests/commands.ts';
 import { memoryWarnings } from '#src/reporting/readiness/new-guest.ts';
 import { createSurvey } from '#src/reporting/readiness/survey.ts';
 import { clusterConfig } from '#test/simulator/cluster-config.ts';
@@ -27,14 +28,21 @@ const WARNING = 'cluster.xml:2:1: warning: a password is stored in this file';
 
 /** `file` lists the errors in the edited cluster.xml. */
 function depsWith(file: readonly string[]) {
-  const current = { text: '<cluster config_version="1"><rm/></cluster>', digest: 'd' };
-  const configManager = {
-    localConfig: { current, reread: async () => ({ configuration: current }) },
-    diff: async () => ({ ok: file.length === 0, problems: [...file, WARNING], errors: file, objections: [] }),
-    checkAll: () => [],
+  const state = { configText: '<cluster config_version="1"><rm/></cluster>', configDigest: 'd' };
+  const core = {
+    hasEditedFile: async () => false,
+    diffConfig: async () => ({
+      ok: file.length === 0,
+      problems: [...file, WARNING],
+      errors: file,
+      objections: [],
+    }),
+    checkHosts: async () => [],
+    storedDefinitions: async () => new Map(),
+    diskConflicts: async () => [],
   };
   const agents = { types: ['vm'], find: () => ({ attributes: [] }) };
-  return { config: () => config, configManager: () => configManager as never, agents: agents as never };
+  return { config: () => config, state: state as CoreState, core: core as never, agents: agents as never };
 }
 
 /** A dry run for a guest that runs on node1. */
@@ -147,17 +155,14 @@ function inspectAndAdd(
   // Without `self`, both nodes are queried through `ask`.
   const deps = {
     ...depsWith([]),
-    membership: () => ({ agreement: { activeView: { members, epoch: { proposer: 1 } }, ledger } }),
+    state: { ...depsWith([]).state, view: { members, epoch: { proposer: 1 } }, committed: ledger },
+    clock: ports.clock,
     rpc: () => ({ ask }),
-    disks: { checker: async () => async () => [] },
     ports,
     nodeName: (id = 1) => `node${id}`,
-    reports: {
-      query: async (_: string, use: (part: object) => unknown, unknown: () => unknown) =>
-        hasReadiness ? use(readiness) : unknown(),
-    },
+    use: (_: string, call: (part: object) => unknown) => (hasReadiness ? call(readiness) : undefined),
   };
-  return createGuestCommands(deps as never).add({
+  return createGuestCommands(deps as never).methods.add({
     name: 'web',
     drbd: [],
     dryRun: true,
@@ -207,9 +212,9 @@ test('without the readiness part, a guest is accepted with a warning', async () 
 test('of several guests, those that pass are added in one change, and an unknown name prevents it', async () => {
   const applied: string[] = [];
   const deps = depsWith([]);
-  const manager = {
-    ...(deps.configManager() as object),
-    async apply({ text }: { readonly text: string }) {
+  const core = {
+    ...(deps.core as object),
+    async applyConfig({ text }: { readonly text: string }) {
       applied.push(text);
       return { ok: true, code: 'SUCCESS', message: '', problems: [] };
     },
@@ -225,7 +230,7 @@ test('of several guests, those that pass are added in one change, and an unknown
   });
   const add = (...names: readonly string[]) =>
     addSeveralToCluster(
-      { ...deps, configManager: () => manager } as never,
+      { ...deps, core } as never,
       { names, dryRun: false, force: true, who: 'me' },
       async () => ({ nodes: [], guests: names.map(guest) }) as never,
     );
@@ -236,7 +241,7 @@ test('of several guests, those that pass are added in one change, and an unknown
   expect(applied.map((text) => text.match(/(?<=<vm name=")(one|two|clone)/g))).toEqual([['one', 'two']]);
   const running = { ...guest('web'), on: [{ ...on[0], state: 'running' }] };
   const all = await addSeveralToCluster(
-    { ...deps, configManager: () => manager } as never,
+    { ...deps, core } as never,
     { names: [], dryRun: false, force: true, who: 'me' },
     async () => ({ nodes: [], guests: [guest('template'), running] }) as never,
   );

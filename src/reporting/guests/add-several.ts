@@ -12,8 +12,7 @@ export async function addSeveralToCluster(
   { names: given, expect, ...options }: SeveralGuestsCommand,
   inspect: (shared: GuestAddCommand) => Promise<GuestsResult>,
 ): Promise<SeveralGuestsResult> {
-  const { localConfig } = deps.configManager();
-  const { text: before, digest } = localConfig.current;
+  const { configText: before, configDigest: digest } = deps.state;
   const refuse = (message: string, problems: readonly string[] = []): SeveralGuestsResult => ({
     ok: false,
     message,
@@ -44,12 +43,14 @@ export async function addSeveralToCluster(
     skipsOff && on.every(({ state }) => state === 'off') ? name : [],
   );
   const names = given.length > 0 ? given : guests.flatMap(({ name }) => (skipped.includes(name) ? [] : name));
+  // The core limits the rate of a part's requests.
+  const hasEditedFile = await deps.core.hasEditedFile();
   const results: { readonly name: string; readonly result: GuestAddResult }[] = [];
   for (const name of new Set(names)) {
     const report = guests.find((guest) => guest.name === name);
     // Without a report, the name is a service ID, and `force` must not add it unchecked.
     const command = { ...shared, name, force: report !== undefined && options.force === true };
-    const { result } = await planGuest({ ...deps, inspect: async () => report }, command);
+    const { result } = await planGuest({ ...deps, inspect: async () => report }, command, hasEditedFile);
     results.push({ name, result });
   }
   const added = results.filter(({ result }) => result.ok).map(({ name }) => name);
@@ -66,9 +67,9 @@ export async function addSeveralToCluster(
   if (options.dryRun)
     return { ...found, message: `${subject} can be added`, hosts: await hostChecks(deps, text) };
   // The text would undo a change that was applied during the inspection.
-  if (localConfig.current.digest !== digest) return refuse(CHANGED);
+  if (deps.state.configDigest !== digest) return refuse(CHANGED);
   const why = `${added.length === 1 ? 'guest' : 'guests'} ${firstOf(added, 3)} added`;
-  const pushed = await deps.configManager().apply({ text, who: options.who, why });
+  const pushed = await deps.core.applyConfig({ text, who: options.who, why });
   if (!pushed.ok) return refuse(pushed.message, pushed.problems);
   return {
     ...found,

@@ -3,102 +3,62 @@
  * members could run them, and add a guest to cluster.xml. Any member can handle them, because they make no decision
  * that belongs in the ledger.
  */
-import type { HandlersOf } from '#src/api/operations.ts';
 import {
-  type FitQuestion,
   type GuestFinding,
   type GuestReport,
-  type HostFits,
   type HostGuest,
   type HostGuests,
   warning,
 } from '#src/api/types/guest-checks.ts';
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import type { GuestsResult } from '#src/api/types/guest-results.ts';
-import type { Files, Host } from '#src/base/ports.ts';
-import { mapInSlices, startSlices } from '#src/base/time-slices.ts';
+import { waitAtMost } from '#src/base/ports.ts';
+import { mapInSlices } from '#src/base/time-slices.ts';
 import { find, readTree } from '#src/base/xml/tree.ts';
 import { askMembers } from '#src/cluster/base/ask-members.ts';
-import { CALLS, type CallHandlers } from '#src/cluster/base/calls.ts';
-import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { DiskManager } from '#src/cluster/disks/manager.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
-import type { Supervisor } from '#src/cluster/reporter/supervisor.ts';
-import { condition } from '#src/conditions/catalog.ts';
 import { readinessUnavailable } from '#src/conditions/readiness.ts';
-import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { parseFlag } from '#src/config/reading/attribute-values.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { ignoredFeatures } from '#src/libvirt/cpu-features.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
-import type { NodeId } from '#src/membership/types.ts';
 import { devicesHere, type GuestDevices } from '#src/preflight/guests/devices.ts';
 import { findPeers } from '#src/preflight/guests/fit-check.ts';
 import { asFindings, checkHost } from '#src/preflight/guests/host-check.ts';
 import { guestsHere } from '#src/preflight/guests/inventory.ts';
 import { definedBy, type NodeFits, verdictOn, withHostWarnings } from '#src/preflight/guests/verdict.ts';
-import { inspectPaths } from '#src/preflight/paths.ts';
 import { providedFor } from '#src/preflight/provided.ts';
-import { type AddingDeps, addGuestToCluster, errorsIn, scopeOf, withCopyNodes } from './add.ts';
+import type { Part, PartContext } from '../part.ts';
+import { addGuestToCluster, errorsIn, scopeOf, withCopyNodes } from './add.ts';
 import { addSeveralToCluster } from './add-several.ts';
 import { changedGuests } from './changed-guests.ts';
-import type { DeviceCheck } from './device-check.ts';
+import { createGuestEditor } from './edit.ts';
 import { refreshFacts } from './managed-facts.ts';
-import type { MigrationWatch } from './migration-watch.ts';
 
-export interface GuestCommandsDeps
-  extends Pick<AddingDeps, 'configManager' | 'agents'>,
-    Pick<MigrationWatch, 'reach'>,
-    Pick<NodeContext, 'config' | 'ledger' | 'membership' | 'log' | 'nodeName'> {
-  readonly self: NodeId;
-  readonly reports: Pick<Supervisor, 'query'>;
-  readonly fitsHere: (question: FitQuestion) => Promise<HostFits>;
-  readonly devices: Pick<DeviceCheck, 'amend'>;
-  readonly disks: Pick<DiskManager, 'checker' | 'refresh'>;
-  readonly storedDefinition: (guest: string) => Promise<string | undefined>;
-  readonly rpc: () => Pick<ClusterRpc, 'ask'>;
-  readonly ports: Pick<Host, 'clock' | 'commands'> & { readonly files: Pick<Files, 'read' | 'stat'> };
-}
-
-export interface GuestCommands
-  extends Omit<
-    HandlersOf<'guests'>,
-    'mayStart' | 'claimDisks' | 'definition' | 'storedState' | 'edit' | 'acceptDevices'
-  > {
-  readonly handlers: CallHandlers<'guests-here' | 'guests-fit-here' | 'guest-devices' | 'missing-paths'>;
-  /** The errors that `picket guest add` would report for the guests that `next` adds or changes, one line each. */
-  errorsOfChanged(next: ClusterConfig): Promise<readonly string[]>;
-  waits(): readonly Condition[];
-}
-
-/** A reporter that hangs must not delay the report for long. */
+/** Slow host checks must not delay the report for long. */
 const RAISE_MS = 4_000;
+/** Each pause costs the core a copy of its state. */
+const SLICE_MS = 500;
 const NO_DEVICES: GuestDevices = { running: false, disks: [], addresses: [] };
 
-export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
-  const { clock } = deps.ports;
-  const running = new Set<Condition>();
+export function createGuestCommands(context: PartContext): Part<'guests'> {
+  const { clock, core, state } = context;
+  const deps = { ...context, ledger: () => state.committed };
+  const editor = createGuestEditor(deps);
 
   async function hostFindings(): Promise<readonly GuestFinding[]> {
     const found = await checkHost(deps.ports, withPostcopy());
     const { services } = deps.config();
     if (!services.flatMap(startOrder).some(({ type }) => type === 'drbd')) return found;
-    const { text } = deps.configManager().localConfig.current;
-    const problems = await deps.reports.query(
-      'host',
-      (part) => part.problems({ text, name: 'cluster.xml', only: 'drbd' }),
-      () => undefined,
+    const problems = await deps.checkHost?.(
+      { text: state.configText, name: 'cluster.xml', only: 'drbd' },
+      services,
     );
     const hasFault = problems?.some((one) => one.severity === 'error' || one.preventsFailover) === true;
-    await deps.reports.query(
-      'diagnostics',
-      (part) => part.refreshChecks(hasFault),
-      () => undefined,
-      RAISE_MS,
-    );
+    const refreshed = deps.use('diagnostics', (part) => part.refreshChecks(hasFault));
+    if (refreshed !== undefined) await waitAtMost(clock, RAISE_MS, refreshed);
     return [...found, ...asFindings(problems ?? [])];
   }
 
@@ -110,29 +70,22 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
   }
 
   /** Adds a warning to the report about a new guest for each node whose failure would cause a lack of memory. */
-  async function withMemory(
-    report: GuestReport,
-    definition: string,
-    added: GuestAddCommand,
-  ): Promise<GuestReport> {
-    const view = deps.membership().agreement.activeView;
+  function withMemory(report: GuestReport, definition: string, added: GuestAddCommand): GuestReport {
+    const { view } = state;
     const size = parseDomain(definition);
     if (view === undefined || size === undefined) return report;
     const running = report.on.find(({ state }) => state !== 'off')?.node;
     const runsOn = deps.config().nodes.find(({ name }) => name === running)?.id;
     const { name, memoryKiB, hugePages } = size;
-    const shortages = await deps.reports.query(
-      'readiness',
-      (part) =>
-        part.memoryWarnings(view, {
-          name,
-          memoryKiB,
-          hugePages,
-          domain: added.domain,
-          nodes: scopeOf(deps.config(), added).nodes,
-          runsOn,
-        }),
-      () => undefined,
+    const shortages = deps.use('readiness', (part) =>
+      part.memoryWarnings(view, {
+        name,
+        memoryKiB,
+        hugePages,
+        domain: added.domain,
+        nodes: scopeOf(deps.config(), added).nodes,
+        runsOn,
+      }),
     );
     // An existing guest is better off with protection, but a planned one should be made smaller.
     const severity = added.definition === undefined ? 'warning' : 'error';
@@ -172,15 +125,12 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     const all = asked.length > 0 ? asked : [...defined, ...recorded];
     const onlyUnmanaged = added !== undefined && asked.length === 0;
     const wanted = [...new Set(all)].filter((name) => !onlyUnmanaged || !services.has(name)).toSorted();
-    const found = new Map(
-      await mapInSlices(clock, wanted, (name) => [name, definedBy(name, hosts)] as const),
-    );
+    const found = new Map(wanted.map((name) => [name, definedBy(name, hosts)]));
     // The only libvirt that has a guest may be that of a failed node.
-    const stored = new Map<string, HostGuest>();
-    for (const name of wanted.filter((one) => services.has(one) && found.get(one) === undefined)) {
-      const definition = await deps.storedDefinition(name);
-      if (definition !== undefined) stored.set(name, stoppedGuest(name, definition));
-    }
+    const absent = wanted.filter((name) => services.has(name) && found.get(name) === undefined);
+    const stored = new Map(
+      [...(await core.storedDefinitions(absent))].map(([name, text]) => [name, stoppedGuest(name, text)]),
+    );
     await Promise.all(
       wanted.flatMap((name) => found.get(name) ?? []).map(async (one) => facts?.recordEdit(one)),
     );
@@ -209,20 +159,11 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       ];
     });
     const fits: readonly NodeFits[] = await askMembers(deps, 'guests-fit-here', { guests }, {});
-    const checkDisks = await deps.disks.checker();
-    const conflicts = new Map<string, readonly GuestFinding[]>();
     // Of two new guests with the same disk, the earlier one is accepted, so a running guest comes first.
     const isOff = (name: string): number => Number((found.get(name)?.state ?? 'off') === 'off');
-    const earlier = new Map<string, string>();
-    const yieldIfDue = startSlices(clock);
-    for (const name of wanted.toSorted((a, b) => isOff(a) - isOff(b))) {
-      const definition = found.get(name)?.definition;
-      if (definition === undefined) continue;
-      conflicts.set(name, await checkDisks(name, definition, earlier));
-      if (added !== undefined) earlier.set(name, definition);
-      await yieldIfDue();
-    }
-    async function reportOn(name: string): Promise<GuestReport> {
+    const ordered = wanted.toSorted((a, b) => isOff(a) - isOff(b)).flatMap((name) => found.get(name) ?? []);
+    const conflicts = await core.diskConflicts(ordered, { areAdded: added !== undefined });
+    function reportOn(name: string): GuestReport {
       const { definition = '' } = found.get(name) ?? {};
       const known = services.has(name) ? facts?.of(name) : undefined;
       const report = verdictOn(name, services.get(name)?.service ?? null, hosts, fits, {
@@ -230,7 +171,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
         // An operator who names a disabled guest needs to know whether it could start.
         isTurnedOff: known?.isTurnedOff === true && names.length === 0,
         stored: stored.get(name),
-        conflicts: conflicts.get(name) ?? [],
+        conflicts: conflicts[ordered.findIndex((one) => one.name === name)] ?? [],
       });
       if (added !== undefined) return withMemory(withHostWarnings(report, hosts), definition, added);
       return {
@@ -238,12 +179,8 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
         ...(isUnwatched(services.get(name), definition) && { unwatched: true }),
       };
     }
-    // Concurrent predictions for many guests would make the reporter appear to hang.
-    const reports: GuestReport[] = [];
-    for (const name of wanted) {
-      reports.push(await reportOn(name));
-      await yieldIfDue();
-    }
+    // Without pauses, the predictions for many guests would make the reporter appear to hang.
+    const reports = await mapInSlices(clock, wanted, reportOn, SLICE_MS);
     return {
       nodes: hosts.map(({ node, problem, absence, host = [] }) => ({
         node,
@@ -255,70 +192,32 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     };
   }
 
-  async function tracked<T>(
-    added: { readonly name: string; readonly who: string } | undefined,
-    work: Promise<T>,
-  ): Promise<T> {
-    const since = clock.wall();
-    const until = since + CALLS['guests-here'].timeout + CALLS['guests-fit-here'].timeout;
-    const wait = condition('guest.inspecting', { added, since, until });
-    running.add(wait);
-    try {
-      return await work;
-    } finally {
-      running.delete(wait);
-    }
-  }
-
   return {
-    look: (names, migration) => tracked(undefined, inspect(names, undefined, undefined, migration)),
-    async errorsOfChanged(next) {
-      const changed = changedGuests(deps.config(), next);
-      if (changed.size === 0) return [];
-      const { guests } = await inspect([...changed.keys()], undefined, next);
-      return guests.flatMap((report) =>
-        errorsIn(report, changed.get(report.name) ?? []).map((error) => `guest ${report.name}: ${error}`),
-      );
-    },
-    devices: async (name) => ({ nodes: await askMembers(deps, 'guest-devices', { name }, NO_DEVICES) }),
-    async add(given) {
-      const command = await withCopyNodes(deps.ports, deps.config(), given);
-      const inspectGuest = async () => (await inspect([command.name], command)).guests[0];
-      return tracked(command, addGuestToCluster({ ...deps, inspect: inspectGuest }, command));
-    },
-    addSeveral: (command) =>
-      tracked(
-        undefined,
-        addSeveralToCluster(deps, command, (shared) => inspect(command.names, shared)),
-      ),
-    handlers: {
+    start: editor.start,
+    methods: {
+      ...editor.methods,
+      look: (names, migration) => inspect(names, undefined, undefined, migration),
+      async errorsOfChanged(next) {
+        const changed = changedGuests(deps.config(), next);
+        if (changed.size === 0) return [];
+        const { guests } = await inspect([...changed.keys()], undefined, next);
+        return guests.flatMap((report) =>
+          errorsIn(report, changed.get(report.name) ?? []).map((error) => `guest ${report.name}: ${error}`),
+        );
+      },
+      devices: async (name) => ({ nodes: await askMembers(deps, 'guest-devices', { name }, NO_DEVICES) }),
+      async add(given) {
+        const command = await withCopyNodes(deps.ports, deps.config(), given);
+        const inspectGuest = async () => (await inspect([command.name], command)).guests[0];
+        return addGuestToCluster({ ...deps, inspect: inspectGuest }, command);
+      },
+      addSeveral: (command) => addSeveralToCluster(deps, command, (shared) => inspect(command.names, shared)),
       'guests-here': async () => ({ ...(await guestsHere(deps.ports)), host: await hostFindings() }),
-      async 'guests-fit-here'(question) {
-        const [fits, reached] = await Promise.all([
-          deps.fitsHere(question),
-          deps.reach(question.guests.map(({ peers }) => peers)),
-          deps.disks.refresh(),
-        ]);
-        const names = question.guests.map(({ definition }) => parseDomain(definition)?.name);
-        const amended = fits.guests.map((fit) => {
-          const index = names.indexOf(fit.name);
-          return deps.devices.amend(
-            { ...fit, peers: reached[index] ?? [] },
-            question.guests[index]?.definition ?? '',
-          );
-        });
-        return { ...fits, guests: await Promise.all(amended) };
-      },
-      async 'missing-paths'({ paths }) {
-        const seen = await inspectPaths(deps.ports, paths);
-        return { missing: paths.filter((path) => seen.get(path)?.is === 'missing') };
-      },
       'guest-devices'({ name }) {
         const guest = guestsOf(deps.config()).get(name)?.resource;
         return guest === undefined ? {} : devicesHere(deps.ports, guest);
       },
     },
-    waits: () => [...running],
   };
 }
 

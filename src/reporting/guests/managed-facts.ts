@@ -3,6 +3,7 @@ import type { HostGuest } from '#src/api/types/guest-checks.ts';
 import { type AskDeps, askMembers } from '#src/cluster/base/ask-members.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { isEligible } from '#src/cluster/guests/standby-rules.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { untestedMigration } from '#src/conditions/readiness.ts';
@@ -10,7 +11,6 @@ import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterFacts, RouteFault } from '#src/preflight/guests/verdict.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import { checksum } from '#src/wire/checksum.ts';
-import { isEligible } from './standby-rules.ts';
 
 export interface RefreshedFacts {
   /** Has the cluster record an edit that was made a moment ago, because the nodes check the recorded definition. */

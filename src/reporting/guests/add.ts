@@ -3,8 +3,6 @@ import type { GuestFinding, GuestReport } from '#src/api/types/guest-checks.ts';
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import type { GuestAddResult } from '#src/api/types/guest-results.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
-import type { ConfigManager } from '#src/cluster/config/manager.ts';
-import type { AgentRegistry } from '#src/config/agent.ts';
 import { addGuest } from '#src/config/edit/add-guest.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -15,11 +13,9 @@ import { allowsNode, type Scope } from '#src/config/services/may-run.ts';
 import { missingLimit } from '#src/preflight/drbd/copy-nodes.ts';
 import { copyHoldersHere } from '#src/preflight/drbd/stranded-copies.ts';
 import { checksum } from '#src/wire/checksum.ts';
+import type { PartContext } from '../part.ts';
 
-export interface AddingDeps {
-  readonly config: () => ClusterConfig;
-  readonly configManager: () => Pick<ConfigManager, 'localConfig' | 'diff' | 'apply' | 'redact' | 'checkAll'>;
-  readonly agents: AgentRegistry;
+export interface AddingDeps extends Pick<PartContext, 'config' | 'agents' | 'state' | 'core'> {
   /** Collects the report about the guest from all nodes. Undefined if there is none. */
   readonly inspect: () => Promise<GuestReport | undefined>;
 }
@@ -28,7 +24,7 @@ const NOTHING = { problems: [], report: null, diff: [], digest: '' } as const;
 
 /** Never rejects. */
 export async function addGuestToCluster(deps: AddingDeps, command: GuestAddCommand): Promise<GuestAddResult> {
-  const { text, result } = await planGuest(deps, command);
+  const { text, result } = await planGuest(deps, command, await deps.core.hasEditedFile());
   if (text === undefined) return result;
   if (command.dryRun) {
     // The storage of a planned guest does not exist yet.
@@ -37,23 +33,24 @@ export async function addGuestToCluster(deps: AddingDeps, command: GuestAddComma
   if (command.expect !== undefined && command.expect !== result.digest)
     return refuse(CHANGED, { ...result, problems: [] }, 'AGAIN');
   const why = `guest ${command.name} added`;
-  const { ok, code, message, problems } = await deps.configManager().apply({ text, who: command.who, why });
+  const { ok, code, message, problems } = await deps.core.applyConfig({ text, who: command.who, why });
   return { ...result, ok, code, message, problems: [...result.problems, ...problems] };
 }
 
 export const CHANGED = 'cluster.xml has changed since the diff was shown; try again';
 
 export function hostChecks(
-  deps: Pick<AddingDeps, 'configManager'>,
+  { core }: Pick<AddingDeps, 'core'>,
   text: string,
 ): Promise<NonNullable<GuestAddResult['hosts']>> {
-  return Promise.all(deps.configManager().checkAll({ text, name: 'cluster.xml', only: 'new' }));
+  return core.checkHosts({ text, name: 'cluster.xml', only: 'new' });
 }
 
 /** `text` is cluster.xml with the guest; absent if the guest is refused. */
 export async function planGuest(
   deps: AddingDeps,
   command: GuestAddCommand,
+  hasEditedFile: boolean,
 ): Promise<{ readonly text?: string; readonly result: GuestAddResult }> {
   const { name } = command;
   const refused = (...args: Parameters<typeof refuse>) => ({ result: refuse(...args) });
@@ -64,10 +61,8 @@ export async function planGuest(
   if (volume !== undefined) return refused(`"${volume}" is not a logical volume; specify GROUP/VOLUME`);
   const holder = guestsOf(deps.config()).get(name);
   if (holder !== undefined) return refused(`${name} is already in cluster.xml (${holder.service})`);
-  const { localConfig } = deps.configManager();
-  const { configuration: file } = await localConfig.reread();
-  const { current } = localConfig;
-  if (file !== undefined && file.digest !== current.digest)
+  const current = deps.state.configText;
+  if (hasEditedFile)
     return refused(
       'cluster.xml on this node differs from the active version. Apply it first (picket config apply), or replace it with the active version (picket config show)',
     );
@@ -88,12 +83,12 @@ export async function planGuest(
       ? ['no node returned a report']
       : [...errorsIn(report, checked), ...outsideDomain(report, allowed)]),
   ];
-  const edited = addGuest(current.text, edit(command));
+  const edited = addGuest(current, edit(command));
   if ('problem' in edited) return refused(`cannot add the guest to cluster.xml: ${edited.problem}`);
-  const shown = addGuest(maskSecrets(current.text, secretAttributes(deps.agents)), edit(command));
+  const shown = addGuest(maskSecrets(current, secretAttributes(deps.agents)), edit(command));
   const digest = checksum(edited.text);
   const found = { report: report ?? null, diff: 'diff' in shown ? shown.diff : [], digest };
-  const change = await deps.configManager().diff(edited.text, 'cluster.xml');
+  const change = await deps.core.diffConfig(edited.text);
   const wrong = [...(change.errors ?? []), ...change.objections];
   const all = [...problems, ...wrong];
   const isFinal = wrong.length > 0 || report?.findings.some(({ unsafe }) => unsafe) === true;

@@ -1,9 +1,9 @@
 /** Determines the guests whose start a change of cluster.xml affects. migration-watch.ts previews their migrations. */
 import { sameJson } from '#src/base/json.ts';
+import { isEligible } from '#src/cluster/guests/standby-rules.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { providedFor } from '#src/preflight/provided.ts';
-import { isEligible } from './standby-rules.ts';
 
 /** Returns the names of the nodes to check, by guest. A node that the change adds has no daemon yet. */
 export function changedGuests(

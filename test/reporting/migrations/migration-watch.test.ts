@@ -1,10 +1,10 @@
 /** When a node tests its migration connections, and what it reports. */
 import { expect, test } from 'vitest';
 import { type Address, HostError } from '#src/base/ports.ts';
-import { createLiveMedia } from '#src/cluster/guests/live-media.ts';
-import { createMigrationWatch } from '#src/cluster/guests/migration-watch.ts';
 import { createStreamPorts } from '#src/cluster/health/stream-ports.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
+import { createLiveMedia } from '#src/reporting/migrations/live-media.ts';
+import { createMigrationWatch } from '#src/reporting/migrations/migration-watch.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { ledgerOf, record } from '#test/membership/support/samples.ts';
 import { entry } from '#test/resources/service-samples.ts';
@@ -26,7 +26,7 @@ function watching(attributes: Readonly<Record<string, string>> = {}) {
     broken: [] as string[],
     isBusy: false,
     notTo: [] as object[],
-    disk: '',
+    media: [] as object[],
     pathsReply: { missing: ['/a.iso'] } as object,
     members: [1, 2],
     state: 'started',
@@ -95,25 +95,19 @@ function watching(attributes: Readonly<Record<string, string>> = {}) {
       })),
     isShared: async (address) => host.shared.includes(address),
     streams: streamsOf(1),
-    media: createLiveMedia(
-      {
-        self: 1,
-        config: () => config,
-        ledger,
-        nodeName: () => 'node1',
-        rpc: () => ({ ask: async () => host.pathsReply }),
-      } as never,
-      {
-        liveDefinition: () => `<domain type="kvm"><name>a</name><devices>${host.disk}</devices></domain>`,
-        storedDefinition: async () => undefined,
-      },
-    ),
+    media: createLiveMedia({
+      self: 1,
+      config: () => config,
+      nodeName: () => 'node1',
+      rpc: () => ({ ask: async () => host.pathsReply }),
+      core: { liveMedia: async () => new Map([['a', host.media]]), storedDefinitions: async () => new Map() },
+    } as never),
     async connect(uri) {
       host.logins.push(uri);
       if (host.isBusy) return { uri, why: 'timed out', timedOut: true };
       return host.broken.includes(uri) ? { uri, why: 'changed', changedKey: '10.0.0.2' } : { uri, why: '' };
     },
-    redact: (text) => text,
+    redactor: async () => (text) => text,
   });
   watch.start();
   return {
@@ -206,6 +200,15 @@ test('a failed migration causes a test', async () => {
   expect(host.logins).toHaveLength(2);
 });
 
+test('a migration that begins and fails between two notices causes a test', async () => {
+  const { host, watch, clock, run } = watching();
+  await run(60_000);
+  host.notTo = [{ node: 2, at: clock.wall(), why: 'refused' }];
+  watch.follow();
+  await run(5_000);
+  expect(host.logins).toHaveLength(2);
+});
+
 test('blocked ports of the memory stream are found without a request, and so is their repair', async () => {
   const { host, watch, run } = watching();
   await run(600_000);
@@ -252,18 +255,18 @@ test('the diagnosis of a failed migration tests the port that it used', async ()
 test('an inserted medium that the target lacks is reported until it is ejected', async () => {
   const { host, watch, run } = watching();
   await run(60_000);
-  host.disk = '<disk type="file" device="cdrom"><source file="/a.iso"/><target dev="hdc"/><readonly/></disk>';
+  host.media = [{ device: 'cdrom', source: '/a.iso', target: 'hdc' }];
   await run(10_000);
   expect(watch.warnings()).toMatchObject([{ text: expect.stringContaining('change-media a hdc --eject') }]);
   expect(await watch.refresh()).toMatchObject([{ services: ['service:a'] }]);
-  host.disk = '';
+  host.media = [];
   await run(10_000);
   expect(watch.warnings()).toEqual([]);
 });
 
 test('only a reply of the target clears the warning about a medium', async () => {
   const { host, watch, run } = watching();
-  host.disk = '<disk type="file" device="cdrom"><source file="/a.iso"/><target dev="hdc"/><readonly/></disk>';
+  host.media = [{ device: 'cdrom', source: '/a.iso', target: 'hdc' }];
   await run(60_000);
   host.pathsReply = new Error('timed out');
   await run(120_000);

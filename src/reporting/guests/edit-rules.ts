@@ -1,10 +1,10 @@
 /** The checks of an edited definition that need no libvirt, and the search for the line that libvirt has rejected. */
 import { descendants, find, parseTree, readTree, type XmlNode, XmlSyntaxError } from '#src/base/xml/tree.ts';
+import { MAX_DEFINITION_SIZE } from '#src/cluster/guests/sync-context.ts';
+import { outdatedDisks } from '#src/cluster/guests/sync-rules.ts';
 import type { UsageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
-import { MAX_DEFINITION_SIZE } from './sync-context.ts';
-import { outdatedDisks } from './sync-rules.ts';
 
 /** A guest with hundreds of devices has about 3,000. */
 const MAX_ELEMENTS = 15_000;

@@ -1,52 +1,40 @@
 /** Finds the media that were inserted into a running guest, but that a migration's target lacks. A standby checks only the definition. */
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
-import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { run } from '#src/conditions/step.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { type DomainDisk, parseDomain } from '#src/libvirt/domain-xml.ts';
-import { belongsToHost } from '#src/preflight/guests/fit-check.ts';
-import { providedFor } from '#src/preflight/provided.ts';
-
-export interface GuestTexts {
-  liveDefinition(guest: string): string | undefined;
-  storedDefinition(guest: string): Promise<string | undefined>;
-}
+import { isHostPath, providedFor } from '#src/preflight/provided.ts';
+import type { PartContext } from '../part.ts';
 
 export interface LiveMedia {
   /** A text that changes when a medium is inserted or ejected on this node. */
-  state(): string;
+  state(): Promise<string>;
   /** Never rejects. */
   faults(guests: readonly KeptGuest[], to: NodeConfig): Promise<readonly MigrationFault[]>;
 }
 
-export function createLiveMedia(
-  {
-    self,
-    config,
-    ledger,
-    nodeName,
-    rpc,
-  }: Pick<NodeContext, 'self' | 'config' | 'ledger' | 'nodeName' | 'rpc'>,
-  texts: GuestTexts,
-): LiveMedia {
+export function createLiveMedia({
+  self,
+  config,
+  nodeName,
+  rpc,
+  core,
+}: Pick<PartContext, 'self' | 'config' | 'nodeName' | 'rpc' | 'core'>): LiveMedia {
   /** The last reply by target and guest, because a timeout does not prove a repair. */
   const missing = new Map<string, readonly string[]>();
 
-  function mediaOf({ service, resource }: KeptGuest): readonly DomainDisk[] {
-    const live =
-      serviceEntry(ledger(), service)?.owner === self ? texts.liveDefinition(resource.name) : undefined;
-    const disks = live === undefined ? [] : (parseDomain(live)?.disks ?? []);
-    return disks.filter(({ readonly, optional, source }) => readonly && !optional && source.startsWith('/'));
-  }
-
-  async function faultsOf(guest: KeptGuest, to: NodeConfig): Promise<readonly MigrationFault[]> {
+  async function faultsOf(
+    guest: KeptGuest,
+    to: NodeConfig,
+    inserted: readonly DomainDisk[],
+    definition = '',
+  ): Promise<readonly MigrationFault[]> {
     const { name } = guest.resource;
-    const media = mediaOf(guest).filter(({ source }) => belongsToHost(source, providedFor(config(), name)));
+    const media = inserted.filter(({ source }) => isHostPath(source, providedFor(config(), name)));
     if (media.length === 0) return [];
-    const defined = parseDomain((await texts.storedDefinition(name)) ?? '')?.disks ?? [];
+    const defined = parseDomain(definition)?.disks ?? [];
     const paths = media.flatMap(({ source }) => (defined.some((one) => one.source === source) ? [] : source));
     const reply =
       paths.length === 0 ? { missing: paths } : await rpc().ask(to.id, 'missing-paths', { paths });
@@ -70,11 +58,20 @@ export function createLiveMedia(
   }
 
   return {
-    state: () =>
-      [...guestsOf(config()).values()]
-        .flatMap(mediaOf)
-        .map(({ source }) => source)
-        .join(),
-    faults: async (guests, to) => (await Promise.all(guests.map((guest) => faultsOf(guest, to)))).flat(),
+    async state() {
+      if (guestsOf(config()).size === 0) return '';
+      return [...(await core.liveMedia()).values()]
+        .flatMap((media) => media.map(({ source }) => source))
+        .join();
+    },
+    async faults(guests, to) {
+      const media = await core.liveMedia();
+      const stored = await core.storedDefinitions([...media.keys()]);
+      const faults = guests.map((guest) => {
+        const { name } = guest.resource;
+        return faultsOf(guest, to, media.get(name) ?? [], stored.get(name));
+      });
+      return (await Promise.all(faults)).flat();
+    },
   };
 }
