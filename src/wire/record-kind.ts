@@ -2,6 +2,7 @@
  * Validates ledger records when they are read. The agreement protocol passes any JSON value on, so a record may come from a
  * faulty or newer version. Reading never throws, because all nodes have the same ledger and would crash together.
  */
+import * as v from 'valibot';
 
 export interface Reading<T> {
   /** The record, or its safe substitute. */
@@ -38,7 +39,7 @@ export function recordKind<T>(interpret: (stored: unknown) => Reading<T>): Recor
   };
 }
 
-type Check = (value: unknown) => boolean;
+type Check = v.GenericSchema;
 type Fields = Readonly<Record<string, unknown>>;
 
 /** The compiler requires a check for every field of T. */
@@ -64,7 +65,7 @@ export function kindOfFields<T, Deciding extends keyof T>({
   const checks = Object.entries<Check>({ ...deciding, ...details });
   const kind = recordKind<T | undefined>((stored) => {
     if (!isObject(stored)) return { value: substitute?.(defaults, {}), invalid: '' };
-    const failed = checks.filter(([field, check]) => !check(stored[field])).map(([field]) => field);
+    const failed = checks.filter(([field, check]) => !v.is(check, stored[field])).map(([field]) => field);
     if (failed.length === 0) return { value: upgrade(stored as T) };
     const passed = Object.entries(stored).filter(([field]) => !failed.includes(field));
     const valid = { ...defaults, ...Object.fromEntries(passed) };
@@ -81,44 +82,26 @@ export function isObject(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-function shape(fields: Readonly<Record<string, Check>>): Check {
-  const checks = Object.entries(fields);
-  return (value) => isObject(value) && checks.every(([field, check]) => check(value[field]));
-}
-
-const text: Check = (value) => typeof value === 'string';
-const number: Check = Number.isFinite;
-const flag: Check = (value) => typeof value === 'boolean';
-const optional =
-  (check: Check): Check =>
-  (value) =>
-    value === undefined || check(value);
+const shape = (fields: v.ObjectEntries): Check => v.pipe(v.custom(isObject), v.looseObject(fields));
+const [text, number, flag] = [v.string(), v.pipe(v.number(), v.finite()), v.boolean()];
 const incarnation = shape({ boot: text, count: number });
 
-/** The checks of single fields. */
+/**
+ * The checks of single fields. Valibot's own schemas are too lenient for some: they accept an array as an object and 1e999
+ * as a number, and skip keys such as `constructor`, which is a valid name for a service.
+ */
 export const is = {
   text,
   number,
   flag,
-  optionalFlag: optional(flag),
-  optional,
+  optionalFlag: v.optional(flag),
+  optional: v.optional,
   shape,
-  nullable:
-    (check: Check): Check =>
-    (value) =>
-      value === null || check(value),
-  oneOf:
-    (...values: readonly unknown[]): Check =>
-    (value) =>
-      values.includes(value),
-  list:
-    (check: Check): Check =>
-    (value) =>
-      Array.isArray(value) && value.every(check),
-  map:
-    (check: Check): Check =>
-    (value) =>
-      isObject(value) && Object.values(value).every(check),
+  nullable: v.nullable,
+  oneOf: (...values: readonly string[]): Check => v.picklist(values),
+  list: v.array,
+  map: (check: Check): Check =>
+    v.custom((value) => isObject(value) && Object.values(value).every((item) => v.is(check, item))),
   incarnation,
   epoch: shape({ number, proposer: number, incarnation }),
 } as const;

@@ -7,6 +7,7 @@
  *   as Consistent. A copy is therefore current only if it was still UpToDate after its connection had ended.
  * - An operator may have confirmed this node down, and made the peer continue without the witness.
  */
+import * as v from 'valibot';
 import type { WitnessRole } from '#src/cluster/ledger/witness-role.ts';
 import type { ReplicaState } from '#src/config/agent.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
@@ -22,13 +23,13 @@ export interface Survival {
   readonly current: readonly string[];
 }
 
-const hasSurvival = is.shape({
+const FILE = is.shape({
   survival: is.shape({ vote: is.epoch, boot: is.text, current: is.list(is.text) }),
 });
 
 /** Reads the contents of the file. An invalid record proves nothing. */
 export function readSurvival(stored: unknown): Survival | undefined {
-  return hasSurvival(stored) ? (stored as { readonly survival: Survival }).survival : undefined;
+  return v.is(FILE, stored) ? (stored as { readonly survival: Survival }).survival : undefined;
 }
 
 export interface ObservedCopy {

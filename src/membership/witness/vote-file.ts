@@ -1,4 +1,5 @@
 /** The file in which the witness records the view that holds its vote. */
+import * as v from 'valibot';
 import type { Files } from '#src/base/ports.ts';
 import { is } from '#src/wire/record-kind.ts';
 import { LaterFormatError, readStored, writeStored } from '#src/wire/stored.ts';
@@ -9,7 +10,7 @@ const FORMAT = 1;
 const REMEDY = 'remove the file while all nodes can reach each other, then restart the witness';
 
 /** A vote without its epoch or lease could pass to a second partition, so such a file is treated as corrupt. */
-const isVote = is.shape({
+const VOTE = is.shape({
   epoch: is.epoch,
   members: is.list(is.number),
   lease: is.number,
@@ -27,7 +28,8 @@ export async function readVote(files: Pick<Files, 'read'>, path: string): Promis
   const bytes = await files.read(path);
   if (bytes === undefined) return { ok: true, vote: undefined };
   const stored = readStored(NAME, FORMAT, bytes);
-  if (stored.kind === 'whole' && isVote(stored.value)) return { ok: true, vote: stored.value as StoredVote };
+  if (stored.kind === 'whole' && v.is(VOTE, stored.value))
+    return { ok: true, vote: stored.value as StoredVote };
   if (stored.kind !== 'later') return { ok: false, problem: `${path} is corrupt; ${REMEDY}` };
   const { lines } = new LaterFormatError(path, FORMAT, stored.later, `or ${REMEDY}`);
   return { ok: false, problem: lines.join('; ') };

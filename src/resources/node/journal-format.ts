@@ -46,7 +46,7 @@ const JOURNAL = v.looseObject({
   boot: v.string(),
   allBegun: v.boolean(),
   begun: v.array(v.string()),
-  configs: v.optional(v.custom(is.map(is.text))),
+  configs: v.optional(is.map(v.string())),
   unnoted: v.optional(v.array(v.string())),
   operations: v.array(OPERATION),
 });
