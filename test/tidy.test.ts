@@ -96,7 +96,7 @@ const MAY_BLOCK: Readonly<Record<string, string>> = {
   // The daemon accesses only the runtime directory. The other calls run in the resident processes.
   'host/watchdog/resident-process.ts':
     'Atomics.wait closeSync fstatSync openSync readFileSync readSync writeFileSync writeSync',
-  'host/watchdog/reset-timer.ts': 'fstatSync openSync readFileSync readSync statSync writeSync',
+  'host/watchdog/reset-timer.ts': 'fstatSync openSync readSync statSync writeSync',
   'host/watchdog/watchdog-feeder.ts': 'node:child_process openSync readFileSync readSync writeSync',
   // /proc, sysfs and configfs.
   'host/lock-manager.ts': 'existsSync mkdirSync readdirSync rmdirSync writeFileSync',
