@@ -1,6 +1,6 @@
 /** A peer as this node sees it now. */
 import type { Millis } from '#src/base/ports.ts';
-import type { Ability, Echo, Heartbeat } from '#src/wire/types.ts';
+import type { Echo, Heartbeat } from '#src/wire/types.ts';
 import type { PeerState } from './peer-machine.ts';
 import type { Incarnation, NodeId } from './types.ts';
 
@@ -55,8 +55,4 @@ export interface LinkView {
   readonly longest?: number;
   /** Echoes in the peer's last heartbeat on this link. */
   readonly claims?: readonly Echo[];
-}
-
-export function hasAbility(peer: PeerView | undefined, ability: Ability): boolean {
-  return peer?.heartbeat?.abilities?.includes(ability) === true;
 }

@@ -1,54 +1,23 @@
-/** Optional capabilities of this version, which sessions and heartbeats announce. */
-import type { Ability } from './types.ts';
+/** The numbers of `Ability` in picket.proto, which heartbeats announce. */
 
-/** Abilities indexed by protocol number. 0 is unused and 2 is reserved. */
-const ABILITIES: readonly (Ability | undefined)[] = [
-  undefined,
-  'refuses-unknown',
-  undefined,
-  'short-first-turn',
-  'controls-guests',
-  'fast-failover',
-  'shutdown',
-  'planned-reboots',
-  'accepts-disks-down',
-  'optional-witness',
-  'bmc-timer',
-  'extends-stop-timeout',
-  'live-only-migration',
-  'contains-itself',
-  'watchdog-drill',
-  'hands-over',
-  'grants-leases',
-  'allows-waiver',
-  'safe-defaults',
+/** Everything that was added after 0.3.0. Only cluster/ledger/upgrade.ts checks this. */
+export const THIS_RELEASE = 18;
+
+/** 0.3.0 checks each of the numbers 4 to 17 separately. */
+export const OWN_ABILITIES: readonly number[] = [
+  4,
+  5,
+  6,
+  7,
+  8,
+  9,
+  10,
+  11,
+  12,
+  13,
+  14,
+  15,
+  16,
+  17,
+  THIS_RELEASE,
 ];
-
-export const OWN_ABILITIES: readonly Ability[] = [
-  'refuses-unknown',
-  'short-first-turn',
-  'controls-guests',
-  'fast-failover',
-  'shutdown',
-  'planned-reboots',
-  'accepts-disks-down',
-  'optional-witness',
-  'bmc-timer',
-  'extends-stop-timeout',
-  'live-only-migration',
-  'contains-itself',
-  'watchdog-drill',
-  'hands-over',
-  'grants-leases',
-  'allows-waiver',
-  'safe-defaults',
-];
-
-export function writeAbilities(abilities: readonly Ability[]): number[] {
-  return abilities.map((ability) => ABILITIES.indexOf(ability));
-}
-
-/** Decodes the abilities in a message, ignoring unknown ones. */
-export function readAbilities(wire: readonly number[] | null | undefined): readonly Ability[] {
-  return (wire ?? []).flatMap((number) => ABILITIES[number] ?? []);
-}

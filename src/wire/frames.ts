@@ -1,6 +1,5 @@
 /** Messages between nodes on a session, as TypeScript unions, and the codec to and from protobuf. */
 
-import { readAbilities, writeAbilities } from './abilities.ts';
 import {
   readEpoch,
   readIncarnation,
@@ -17,16 +16,7 @@ import type { Operation } from './frame-types.ts';
 import { oneOf, readOperation, readPart, readState, UnknownValue, writeOperation } from './frame-types.ts';
 import type * as proto from './message-types.d.ts';
 import { picket } from './messages.ts';
-import type {
-  Ability,
-  Epoch,
-  Incarnation,
-  LedgerRecord,
-  Member,
-  NodeId,
-  PartReport,
-  ServiceReport,
-} from './types.ts';
+import type { Epoch, Incarnation, LedgerRecord, Member, NodeId, PartReport, ServiceReport } from './types.ts';
 
 /** A fencing step: `off` until the node is confirmed off, then `power-on` after that has been recorded. */
 export type FenceStep = 'off' | 'power-on';
@@ -164,9 +154,7 @@ export type Reply =
 export interface Hello {
   readonly type: 'hello';
   readonly cluster: string;
-  /** The sender's version. The first release sends neither a version nor abilities. */
   readonly version: string;
-  readonly abilities: readonly Ability[];
 }
 
 /** A request or reply from a newer version. Never sent. */
@@ -215,7 +203,7 @@ export function decodeFrame(bytes: Uint8Array): Frame | undefined {
 function writeBody(body: Frame['body']): object {
   switch (body.type) {
     case 'hello':
-      return { ...body, abilities: writeAbilities(body.abilities) };
+      return body;
     case 'unknown':
       return {};
     case 'forward':
@@ -275,13 +263,8 @@ function knownBody(wire: proto.Frame): Frame['body'] {
 
 function readBody(wire: proto.Frame): Frame['body'] {
   if (wire.hello) {
-    const { cluster, version, abilities } = wire.hello;
-    return {
-      type: 'hello',
-      cluster: cluster ?? '',
-      version: version ?? '',
-      abilities: readAbilities(abilities),
-    };
+    const { cluster, version } = wire.hello;
+    return { type: 'hello', cluster: cluster ?? '', version: version ?? '' };
   }
   if (wire.propose) {
     const members = (wire.propose.members ?? []).map(readMember);

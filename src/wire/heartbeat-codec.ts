@@ -1,6 +1,5 @@
 /** Encodes and decodes heartbeats. Decoding checks every range, so its result is always well-formed. */
 import { BLOCKED } from '#src/base/ports.ts';
-import { readAbilities, writeAbilities } from './abilities.ts';
 import {
   readEpoch,
   readIncarnation,
@@ -64,7 +63,7 @@ export function encodeHeartbeat(heartbeat: Heartbeat): Uint8Array {
     ...(heartbeat.disksDown && { disksDown: true, disksUp: [...heartbeat.disksDown.except] }),
     ...(heartbeat.version !== undefined && { version: heartbeat.version.slice(0, MAX_VERSION_LENGTH) }),
     ...(heartbeat.commit !== undefined && { commit: heartbeat.commit.slice(0, MAX_VERSION_LENGTH) }),
-    ...(heartbeat.abilities !== undefined && { abilities: writeAbilities(heartbeat.abilities) }),
+    ...(heartbeat.abilities !== undefined && { abilities: [...heartbeat.abilities] }),
     ...(heartbeat.wall !== undefined && { wallMs: Math.max(0, Math.round(heartbeat.wall)) }),
     ...(heartbeat.blocked !== undefined && {
       blocked: heartbeat.blocked.map((one) => ({ ...one, result: BLOCKED.indexOf(one.result) })),
@@ -123,7 +122,7 @@ function read(wire: proto.Heartbeat): Heartbeat {
     ...(wire.disksDown && { disksDown: { except: wire.disksUp } }),
     ...(wire.version !== '' && { version: wire.version }),
     ...(wire.commit !== '' && { commit: wire.commit }),
-    ...(wire.abilities.length > 0 && { abilities: readAbilities(wire.abilities) }),
+    ...(wire.abilities.length > 0 && { abilities: wire.abilities }),
     ...(readNumber(wire.wallMs) > 0 && { wall: readNumber(wire.wallMs) }),
     ...(wire.blocked.length > 0 && { blocked: wire.blocked.map(readBlocked) }),
     ...(wire.firewall !== '' && { firewall: wire.firewall }),

@@ -15,7 +15,6 @@ import {
   type Psk,
   type Sessions,
 } from '#src/base/ports.ts';
-import { OWN_ABILITIES } from './abilities.ts';
 import { createBinding } from './binding.ts';
 import { decodeFrame, encodeFrame, type Frame, type Reply, type Request } from './frames.ts';
 import { inPieces } from './pieces.ts';
@@ -122,8 +121,7 @@ export function createSessionPool(deps: SessionPoolDeps): SessionPool {
       session = { peer: frame.sender, state };
       opened(frame.sender, state);
     });
-    const greeting = { type: 'hello', cluster: deps.cluster } as const;
-    const hello = { ...greeting, version: VERSION, abilities: OWN_ABILITIES };
+    const hello = { type: 'hello', cluster: deps.cluster, version: VERSION } as const;
     send(connection, { id: 0, reply: false, to: undefined, body: hello });
   }
 

@@ -79,30 +79,6 @@ export interface NodeRecord {
 /** State that a node announces. */
 export type HeartbeatState = 'joining' | 'member' | 'leaving' | 'left' | 'restarting';
 
-/**
- * An optional capability. `refuses-unknown`: unknown requests are refused without closing the session.
- * `short-first-turn`: earlier releases require it before they shorten their wait in the fence race.
- * `controls-guests`: guests can be paused and resumed on request.
- */
-export type Ability =
-  | 'refuses-unknown'
-  | 'short-first-turn'
-  | 'controls-guests'
-  | 'fast-failover'
-  | 'shutdown'
-  | 'planned-reboots'
-  | 'accepts-disks-down'
-  | 'optional-witness'
-  | 'bmc-timer'
-  | 'extends-stop-timeout'
-  | 'live-only-migration'
-  | 'contains-itself'
-  | 'watchdog-drill'
-  | 'hands-over'
-  | 'grants-leases'
-  | 'allows-waiver'
-  | 'safe-defaults';
-
 /** Whether the interface that holds a link's address has a carrier. */
 export type Carrier = 'unknown' | 'up' | 'down';
 
@@ -157,7 +133,8 @@ export interface Heartbeat {
   readonly version?: string;
   /** The commit of the sender's build, if it is known. */
   readonly commit?: string;
-  readonly abilities?: readonly Ability[];
+  /** See abilities.ts. */
+  readonly abilities?: readonly number[];
   /** The sender's wall clock, in ms since 1970. */
   readonly wall?: number;
   /** The peers whose TCP port the sender cannot reach although heartbeats pass. */

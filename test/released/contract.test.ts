@@ -5,7 +5,7 @@ import { showLockspaces } from '#src/cluster/lockspaces/shown.ts';
 import { createConfigParticipant } from '#src/cluster/operations/rolling/config-participant.ts';
 import { createWatchdogNotes } from '#src/cluster/quorum/watchdog-note.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
-import { OWN_ABILITIES, writeAbilities } from '#src/wire/abilities.ts';
+import { OWN_ABILITIES } from '#src/wire/abilities.ts';
 import { writeOperation } from '#src/wire/frame-types.ts';
 import { runningCluster } from '#test/cluster/support/cluster.ts';
 import { SILENT } from '#test/host/silent-log.ts';
@@ -13,7 +13,7 @@ import { testDisk } from '#test/membership/support/disk.ts';
 
 test('the abilities 4 to 17 are announced', () => {
   const checked = Array.from({ length: 14 }, (_, index) => index + 4);
-  expect(writeAbilities(OWN_ABILITIES)).toEqual(expect.arrayContaining(checked));
+  expect(OWN_ABILITIES).toEqual(expect.arrayContaining(checked));
 });
 
 test('watchdog.json keeps the reset timer and the keeper working, and calls the lease "patience"', async () => {

@@ -114,7 +114,6 @@ const hello: fc.Arbitrary<Hello> = fc.record({
   type: type('hello'),
   cluster: shortText,
   version: shortText,
-  abilities: fc.constantFrom([], ['refuses-unknown'] as const),
 });
 
 const frame: fc.Arbitrary<Frame> = fc.record({

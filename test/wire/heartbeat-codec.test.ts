@@ -52,10 +52,10 @@ describe('an invalid heartbeat', () => {
 });
 
 test('an unknown state from a later version keeps its sender alive, but out of new views', () => {
-  const bytes = encodeHeartbeat(heartbeat({ ready: true, version: '0.9.0', abilities: ['refuses-unknown'] }));
+  const bytes = encodeHeartbeat(heartbeat({ ready: true, version: '0.9.0', abilities: [4] }));
   const later = decodeHeartbeat(Uint8Array.from([...bytes, 40, 99, 160, 1, 77]));
   expect(later).toMatchObject({ sender: heartbeat().sender, state: 'unknown', ready: false });
-  expect(later).toMatchObject({ version: '0.9.0', abilities: ['refuses-unknown'] });
+  expect(later).toMatchObject({ version: '0.9.0', abilities: [4, 77] });
 });
 
 test.each([
@@ -80,7 +80,7 @@ test.each([
     keys: [2 ** 32 - 1, 2 ** 31],
     version: '10.10.10',
     commit: 'fe60613f, modified',
-    abilities: ['refuses-unknown'],
+    abilities: [4],
   });
   const sealer = createSealer(deriveKeys('pair', [{ id: 1, secret: new Uint8Array(32) }]), createDice(1));
   expect(sealer.seal(encodeHeartbeat(full)).length).toBeLessThan(limit);

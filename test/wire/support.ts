@@ -59,7 +59,7 @@ export const anyHeartbeat: fc.Arbitrary<Heartbeat> = fc.record(
     disksDown: fc.constantFrom({ except: [] }, { except: ['r0', 'r1'] }),
     lacksWitness: fc.constant(true),
     version: fc.string({ minLength: 1, maxLength: 20, unit: 'grapheme-ascii' }),
-    abilities: fc.constant(['refuses-unknown'] as const),
+    abilities: fc.constant([4, 18]),
   },
   {
     requiredKeys: [

@@ -1,8 +1,9 @@
 /** The one check for a half-upgraded cluster. Whatever a node of the previous release cannot support waits for it. */
 import { compareEpochs } from '#src/membership/epoch.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
-import { hasAbility, type PeerView } from '#src/membership/peer-view.ts';
+import type { PeerView } from '#src/membership/peer-view.ts';
 import type { Ledger, Member, NodeId } from '#src/membership/types.ts';
+import { THIS_RELEASE } from '#src/wire/abilities.ts';
 
 /** The IDs of the nodes that were upgraded when they were last members. It covers a node that is offline. */
 export const UPGRADED_KEY = 'upgraded';
@@ -14,11 +15,15 @@ interface UpgradeFacts {
   readonly peers: readonly PeerView[];
 }
 
+export function runsThisRelease(peer: PeerView | undefined): boolean {
+  return peer?.heartbeat?.abilities?.includes(THIS_RELEASE) === true;
+}
+
 /** The names of the nodes that still run the previous release. A node that was never a member or heard is not listed. */
 export function nodesToUpgrade({ self, config, ledger, peers }: UpgradeFacts): readonly string[] {
   const isBehind = (id: NodeId): boolean => {
     const peer = peers.find((one) => one.id === id);
-    if (peer?.heartbeat !== undefined) return !hasAbility(peer, 'safe-defaults');
+    if (peer?.heartbeat !== undefined) return !runsThisRelease(peer);
     return nodeRecord(ledger, id).incarnation !== undefined && !recorded(ledger).includes(id);
   };
   return config.nodes.filter(({ id }) => id !== self && isBehind(id)).map(({ name }) => name);

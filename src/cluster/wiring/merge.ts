@@ -2,11 +2,12 @@
 
 import { type Doubt, findDoubts, mergeView, needsNewTimeout } from '#src/cluster/ledger/merge-view.ts';
 import type { FenceRecord } from '#src/cluster/ledger/records.ts';
+import { runsThisRelease } from '#src/cluster/ledger/upgrade.ts';
 import { isOnThisHost } from '#src/config/addresses/conflicts.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
 import { heardAs, isHeard } from '#src/membership/peer-machine.ts';
-import { hasAbility, type PeerView } from '#src/membership/peer-view.ts';
+import type { PeerView } from '#src/membership/peer-view.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import type { NodeParts } from './parts.ts';
 
@@ -41,7 +42,7 @@ export function mergeReports(proposal: MergeInput, parts: NodeParts): Merged {
     idleFor: parts.watches.lifeSign.idleFor(),
     formerHolders: quorum.formerHolders(input.epoch),
     heard: (id) => heardAs(membership.peer(id)),
-    isUpgraded: (id) => id === self || hasAbility(membership.peer(id), 'safe-defaults'),
+    isUpgraded: (id) => id === self || runsThisRelease(membership.peer(id)),
     silence: (id) => silenceOf(membership.peer(id), config),
     missing: (id) =>
       whyLeftOut({

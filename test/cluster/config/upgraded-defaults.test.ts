@@ -3,13 +3,14 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { Membership } from '#src/membership/membership.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
+import { THIS_RELEASE } from '#src/wire/abilities.ts';
 import { push } from '#test/cluster/support/configs.ts';
 import { places } from '#test/cluster/support/guests.ts';
 import { RECOMMENDED } from '#test/simulator/pair/config.ts';
 import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
 
 function asOlder({ heartbeat, ...peer }: PeerView): PeerView {
-  const abilities = heartbeat?.abilities?.filter((one) => one !== 'safe-defaults') ?? [];
+  const abilities = heartbeat?.abilities?.filter((one) => one !== THIS_RELEASE) ?? [];
   return { ...peer, heartbeat: heartbeat && { ...heartbeat, abilities } };
 }
 

@@ -9,7 +9,7 @@ import { upgradeRefusal } from '#src/conditions/upgrade.ts';
 import { nodeKey } from '#src/membership/ledger.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { Ledger } from '#src/membership/types.ts';
-import { OWN_ABILITIES } from '#src/wire/abilities.ts';
+import { OWN_ABILITIES, THIS_RELEASE } from '#src/wire/abilities.ts';
 
 const incarnation = { boot: 'boot', count: 1 };
 const config = { nodes: [1, 2, 3].map((id) => ({ id, name: `n${id}` })) };
@@ -22,8 +22,8 @@ function ledgerWith(upgraded?: unknown): Ledger {
   return new Map(Object.entries(values).map(([key, value]) => [key, { key, stamp, value }]));
 }
 
-const heard = (abilities: readonly string[]) => [{ id: 2, heartbeat: { abilities } } as unknown as PeerView];
-const RELEASED = OWN_ABILITIES.filter((one) => one !== 'safe-defaults');
+const heard = (abilities: readonly number[]) => [{ id: 2, heartbeat: { abilities } } as unknown as PeerView];
+const RELEASED = OWN_ABILITIES.filter((one) => one !== THIS_RELEASE);
 
 test.each([
   ['a peer of the previous release', undefined, heard(RELEASED), ['n2']],
