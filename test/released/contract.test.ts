@@ -47,7 +47,7 @@ test.each(['web-supported', 'guest-store', 'reset'])('the call %s exists', (name
 test('a member reports that it can change nodes and ignores a spare witness', async () => {
   const config = { nodes: [], services: [] };
   const participant = createConfigParticipant({
-    node: {},
+    node: { configuration: { parse: async () => ({}) } },
     localConfig: { config, current: { config, digest: '' }, reread: async () => ({}) },
     membership: () => ({ peers: () => [] }),
     leaving: () => false,
