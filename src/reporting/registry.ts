@@ -6,7 +6,9 @@ import { createNotifier } from './alerts/notifier.ts';
 import { createBackupTracker } from './backups/tracker.ts';
 import { createDiagnostics } from './diagnostics/part.ts';
 import { createGuestCommands } from './guests/commands.ts';
+import { createHardwareWatch } from './hardware/part.ts';
 import { createIoWatch } from './io/part.ts';
+import { createLinkChecks } from './links/part.ts';
 import { renderMetrics } from './metrics/render.ts';
 import { createMigrationChecks } from './migrations/part.ts';
 import { createNetworkProbes } from './networks/part.ts';
@@ -35,6 +37,8 @@ export const REGISTRY: { readonly [Name in PartName]: (context: PartContext) => 
         checkRequirements?.(next, extra) ?? { unmet: [], timedOut: false },
     },
   }),
+  hardware: createHardwareWatch,
+  links: createLinkChecks,
   trials: createTrials,
   migrations: createMigrationChecks,
   guests: createGuestCommands,

@@ -1,6 +1,7 @@
 /**
  * Polls the sensors of other nodes through their fence devices. Only the node that would fence a peer reads its
- * sensors, so the same daemon that holds the session on a BMC can give it up before a fence.
+ * sensors, so the same daemon that holds the session on a BMC can give it up before a fence. For that reason the
+ * sessions belong to the core, and reporting/hardware only evaluates the faults.
  */
 import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';

@@ -19,7 +19,6 @@ import type { EventLog } from '#src/cluster/base/event-log.ts';
 import type { ProbeFinding } from '#src/cluster/base/probe-report.ts';
 import type { DiskManager } from '#src/cluster/disks/manager.ts';
 import type { DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
-import type { StreamPorts } from '#src/cluster/health/stream-ports.ts';
 import { CLUSTER_ID, DIFFERENCES, isBackupKey, isWebKey } from '#src/cluster/ledger/reporting-keys.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import type { MoveObstacle } from '#src/cluster/services/device-obstacles.ts';
@@ -31,6 +30,7 @@ import type { PeerKeys } from '#src/membership/key-rotation.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 import type { ExtraChecks, RequirementsResult } from '#src/preflight/service-fitness.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import type { Heartbeat } from '#src/wire/types.ts';
 import type { NewGuest, ObstaclesByService, RebalancePlan } from './predictions.ts';
 import type { ResourcesInUse, StandbyInput, StandbyReport, SyncRound } from './standby.ts';
 import type { CoreState, Observations } from './view.ts';
@@ -52,8 +52,13 @@ export const PARTS = {
   metrics: { feature: 'the metrics export', calls: [] },
   notifications: { feature: 'event notification', calls: [] },
   host: { feature: 'the host check', calls: [] },
+  hardware: { feature: 'the hardware check', calls: [] },
+  links: { feature: 'the check of the ports and clocks', calls: [] },
   trials: { feature: 'the guest check (trial starts)', calls: [] },
-  migrations: { feature: 'the migration check', calls: ['check-migration', 'missing-paths'] },
+  migrations: {
+    feature: 'the migration check',
+    calls: ['check-migration', 'missing-paths', 'migration-port'],
+  },
   guests: {
     feature: 'picket guest',
     calls: ['guests-here', 'guest-devices', 'guest-check-definition'],
@@ -109,6 +114,11 @@ interface OwnMethods {
     /** Finds what this host lacks in order to start the services, by default those of the active configuration. */
     unmet(extra: ExtraChecks, config?: ClusterConfig): Promise<RequirementsResult>;
   };
+  readonly hardware: object;
+  readonly links: {
+    /** Probes the peers' ports now, as often as a fault requires. */
+    refresh(): Promise<void>;
+  };
   readonly trials: {
     /** Checks the guests for doctor or `picket guest add`, and publishes the results of the managed ones. */
     fits(question: FitQuestion): Promise<HostFits>;
@@ -116,6 +126,8 @@ interface OwnMethods {
   readonly migrations: {
     /** Tests the connections after a change on a peer. A fault causes a warning once a second test confirms it. */
     retest(): void;
+    /** Finds the firewall that has blocked the stream of a failed migration, as a cause with its remedy. */
+    blockedPort(to: NodeId, data: string): Promise<string | undefined>;
     /** Tests the routes that are new in that configuration, without changing the warnings. */
     predict(next: ClusterConfig): Promise<readonly MigrationFault[]>;
     /** Tests the routes of each guest that is not managed yet, without changing the warnings. */
@@ -226,8 +238,8 @@ export interface Actions extends GuestActions {
   publishProbes(findings: readonly ProbeFinding[]): void;
   findStrays(limit: Millis): Promise<{ readonly strays: readonly StrayCopy[]; readonly isComplete: boolean }>;
   readonly refreshDevices: DeviceWatch['refresh'];
-  refreshConnections(): Promise<void>;
-  readonly testStream: StreamPorts['test'];
+  /** Sets these fields in this node's heartbeats, until the part fails. */
+  announceBlocked(fields: Pick<Heartbeat, 'blocked' | 'firewall'>): void;
   deviceObstacles(moves: readonly Pick<MoveObstacle, 'service' | 'to'>[]): Promise<readonly MoveObstacle[]>;
   readonly diskConflicts: DiskManager['conflictsOf'];
   /** Whether this node's cluster.xml differs from the active version. */

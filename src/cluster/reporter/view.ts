@@ -10,6 +10,7 @@ import type { Left } from '#src/cluster/services/drain.ts';
 import type { NextTry } from '#src/cluster/services/placer.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import type { SensorFault } from '#src/fencing/drivers/driver.ts';
 import type { LinkTiming } from '#src/membership/link-timing.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { ProposalDecision } from '#src/membership/proposal-policy.ts';
@@ -53,6 +54,8 @@ export interface CoreState {
     readonly faults: readonly DeviceFault[];
     readonly checked: ReadonlyMap<string, readonly string[]>;
   };
+  /** The confirmed faults of the nodes whose sensors this node reads. */
+  readonly sensors: ReadonlyMap<NodeId, readonly SensorFault[]>;
   readonly operations: readonly OperationStatus[];
   readonly eventsAfter: number;
   /** The JSON texts that each part has left for its next run, by key. They are copied only when the reporter starts. */
@@ -88,6 +91,8 @@ export interface Observations {
   readonly power: Pick<Observation, 'booting' | 'powered' | 'silent' | 'deaf' | 'firewall'>;
   readonly isContained: boolean;
   readonly unbound: ReadonlyMap<number, string>;
+  /** The time since a firewall last rejected a heartbeat to each peer, by link. */
+  readonly rejectedFor: ReadonlyMap<NodeId, readonly (Millis | undefined)[]>;
   readonly decision: ProposalDecision;
   readonly doubtSince: Millis | undefined;
   readonly timing: {

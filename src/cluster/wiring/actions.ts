@@ -1,8 +1,10 @@
 /** Implements the requests of a reporting part, and confines the part to its own calls and records. */
+import { flag, list, number, object, oneOf, optional, text } from '#src/api/types/schema.ts';
+import { BLOCKED } from '#src/base/ports.ts';
 import type { CallName } from '#src/cluster/base/calls.ts';
 import { ProbeFinding } from '#src/cluster/base/probe-report.ts';
 import { result } from '#src/cluster/base/result.ts';
-import { conforms } from '#src/cluster/base/validation.ts';
+import { conforms, strict } from '#src/cluster/base/validation.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { type Actions, PARTS, type PartName, type PartRules } from '#src/cluster/reporter/contract.ts';
 import { deviceObstacles } from '#src/cluster/services/device-obstacles.ts';
@@ -17,6 +19,13 @@ const MAX_MEMO_CHARACTERS = 4_000_000;
 const MAX_RECORD_CHARACTERS = 2_000_000;
 /** The core keeps thousands of events in memory. */
 const MAX_EVENT_CHARACTERS = 50_000;
+/** A heartbeat must fit in one packet. */
+const MAX_ANNOUNCED = 8;
+const MAX_FIREWALL_CHARACTERS = 100;
+const Announced = object({
+  blocked: list(object({ node: number(), link: number(), result: strict(oneOf(BLOCKED)), udp: flag() })),
+  firewall: optional(text()),
+});
 
 /** Throws for a value that JSON cannot represent, which would otherwise happen in the core's own code. */
 function sizeOf(values: Iterable<readonly [string, unknown]>): number {
@@ -99,8 +108,14 @@ export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordin
     },
     findStrays: parts.findStrays,
     refreshDevices: (limit) => parts.watches.devices.refresh(limit),
-    refreshConnections: async () => void (await parts.watches.sessionPorts?.refresh()),
-    testStream: async (...request) => parts.streams?.test(...request) ?? 'untested',
+    announceBlocked({ blocked = [], firewall }) {
+      if (part !== 'links' || !conforms(Announced, { blocked, firewall }))
+        throw new Error(`${part} must not announce these ports`);
+      membership.network = {
+        ...(blocked.length > 0 && { blocked: blocked.slice(0, MAX_ANNOUNCED) }),
+        ...(firewall !== undefined && { firewall: firewall.slice(0, MAX_FIREWALL_CHARACTERS) }),
+      };
+    },
     deviceObstacles: async (moves) =>
       (
         await Promise.all(

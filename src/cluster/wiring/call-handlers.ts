@@ -43,11 +43,6 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
     'config-push': async (command) => ({ ...(await control.config.push(command)), owner: null }),
     reboot: directives.reboots.handleAsCoordinator,
     reset: directives.reboots.handleAsCoordinator,
-    'migration-port': guard(
-      async (...call: Parameters<CallHandlers['migration-port']>) =>
-        parts.streams?.answer(...call) ?? { range: '' },
-      refuse,
-    ),
     async 'check-cancel'({ service }) {
       const checked = await parts.local.control(service, 'check-cancel');
       return { objection: checked.ok ? undefined : checked.reason };

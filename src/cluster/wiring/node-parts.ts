@@ -46,7 +46,6 @@ import { type ClusterRpcDeps, createClusterRpc } from '../calls/transport.ts';
 import { createDaemonControl } from '../config/daemon-control.ts';
 import { createReplication } from '../drbd/replication.ts';
 import { whyBarred } from '../fencing/barred-peers.ts';
-import { createStreamPorts } from '../health/stream-ports.ts';
 import { createLockspaceManager } from '../lockspaces/manager.ts';
 import { createDeparture } from '../operations/departure.ts';
 import { createPlannedReboots } from '../operations/reboot/planned-reboots.ts';
@@ -225,10 +224,12 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
         ? {
             ...target,
             isShared: node.isSharedNetwork,
-            async blockedPort(data): Promise<string | undefined> {
-              const found = await streams?.test(nodeId, data, 'failed');
-              return typeof found === 'object' ? `${found.cause}. To fix this, ${found.fix.text}` : undefined;
-            },
+            blockedPort: (data) =>
+              reports.query(
+                'migrations',
+                (part) => part.blockedPort(nodeId, data),
+                () => undefined,
+              ),
           }
         : target;
     },
@@ -307,9 +308,6 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     checked: (unfit) => watches.fitness.standbyChecked(unfit),
   });
   const hasLibvirt = node.guestsDirectory !== undefined;
-  const streams = hasLibvirt
-    ? ports.probes && createStreamPorts({ ...context, ports, probes: ports.probes })
-    : undefined;
   const strays = createStrayGuard(node, local, configManager, membership, rpc);
   const replication = createReplication(shared, node.drbd);
   const departure = createDeparture({
@@ -376,7 +374,6 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     node,
     changes,
     configManager,
-    streams,
     local,
     membership,
     rpc,

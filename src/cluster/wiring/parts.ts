@@ -25,7 +25,6 @@ import type { Containment } from '../fencing/containment.ts';
 import type { FenceTimes } from '../fencing/fence-times.ts';
 import type { Refutation } from '../fencing/refutation.ts';
 import type { GuestManager } from '../guests/manager.ts';
-import type { StreamPorts } from '../health/stream-ports.ts';
 import type { LockspaceManager } from '../lockspaces/manager.ts';
 import type { Departure } from '../operations/departure.ts';
 import type { PlannedReboots } from '../operations/reboot/planned-reboots.ts';
@@ -63,8 +62,6 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly lockspaces: LockspaceManager;
   readonly disks: DiskManager;
   readonly guests: GuestManager;
-  /** Absent on a node without libvirt. */
-  readonly streams: StreamPorts | undefined;
   readonly findStrays: Actions['findStrays'];
   readonly replication: Replication;
   readonly departure: Departure;

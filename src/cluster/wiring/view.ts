@@ -4,6 +4,7 @@ import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { CoreState, Observations } from '#src/cluster/reporter/view.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { NodeAddress } from '#src/config/model.ts';
 import { fenceDevices } from '#src/fencing/agents/device-list.ts';
 import { committedLedger, toLedger } from '#src/membership/ledger.ts';
 import type { NodeParts } from './parts.ts';
@@ -83,6 +84,7 @@ export function coreState(parts: NodeParts, history: Readonly<NodeHistory>): Cor
         ]),
       ),
     }),
+    sensors: parts.watches.sensorFaults,
     operations: () => parts.operations.current(),
     eventsAfter: () => node.events.earlier,
     memos: () => parts.reports.memos,
@@ -142,6 +144,13 @@ export function observe(
     power: watches.powerObservations(),
     isContained: membership.isContained,
     unbound: membership.unbound,
+    get rejectedFor() {
+      const ageOf = ({ ip: host, port }: NodeAddress): Millis | undefined => {
+        const at = membership.rejectedAt({ host, port });
+        return at === undefined ? undefined : parts.clock.now() - at;
+      };
+      return new Map(nodes.map(({ id, addresses }) => [id, addresses.map(ageOf)]));
+    },
     decision: membership.waiting.decision,
     doubtSince: doubtSince === undefined ? undefined : wallOf(parts.clock, doubtSince),
     get timing() {

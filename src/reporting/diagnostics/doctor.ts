@@ -12,13 +12,13 @@ import { mapTexts } from '#src/base/safe-text.ts';
 import type { PortReply } from '#src/cluster/base/call-schemas.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import { HOST_CHECK_MS } from '#src/cluster/config/host-check.ts';
-import { detectFirewall } from '#src/cluster/health/firewall.ts';
-import { createPortResponder } from '#src/cluster/health/port-tests.ts';
 import type { Area } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { clocksDiffer } from '#src/preflight/host-problems.ts';
+import { detectFirewall } from '#src/reporting/links/firewall.ts';
+import { createPortResponder } from '#src/reporting/links/port-tests.ts';
 import type { PartContext } from '../part.ts';
 import { blockedStoragePorts } from './between-members.ts';
 import { type HostWatch, INSPECTION_MS, STRAY_SCAN_MS } from './host-watch.ts';
@@ -120,7 +120,10 @@ export function createNodeDoctor(deps: PartContext, watch: HostWatch): NodeDocto
     const connections = waitAtMost(
       clock,
       DEVICES_MS,
-      Promise.all([core.refreshConnections(), deps.rpc().ask(deps.self, 'check-migration', {})]),
+      Promise.all([
+        deps.use('links', (part) => part.refresh()),
+        deps.rpc().ask(deps.self, 'check-migration', {}),
+      ]),
     );
     const silent = (await core.refreshDevices(DEVICES_MS)).map(
       ({ node: target, device }) =>

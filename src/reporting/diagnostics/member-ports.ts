@@ -2,7 +2,7 @@
 import type { PortReport } from '#src/api/types/doctor.ts';
 import type { Address } from '#src/base/ports.ts';
 import type { PortReply, PortRequest } from '#src/cluster/base/call-schemas.ts';
-import { testPorts } from '#src/cluster/health/port-tests.ts';
+import { testPorts } from '#src/reporting/links/port-tests.ts';
 import type { PartContext } from '../part.ts';
 
 /** `only` limits the test to those ports. It then opens no listener, which could make the start of a service fail. */

@@ -9,7 +9,6 @@ import { mapTexts } from '#src/base/safe-text.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
-import type { StreamPorts } from '#src/cluster/health/stream-ports.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { lastTrials } from '#src/cluster/ledger/trial-records.ts';
 import type { Methods } from '#src/cluster/reporter/contract.ts';
@@ -31,6 +30,7 @@ import {
 import type { Peers } from '#src/preflight/guests/fit-check.ts';
 import { migratable } from '#src/resources/migratable.ts';
 import type { LiveMedia } from './live-media.ts';
+import type { StreamPorts } from './stream-ports.ts';
 
 export interface MigrationWatchDeps
   extends Pick<NodeContext, 'self' | 'clock' | 'config' | 'ledger' | 'nodeName'> {
@@ -43,7 +43,7 @@ export interface MigrationWatchDeps
     to: NodeConfig,
     config: ClusterConfig,
   ) => Promise<readonly Route[]>;
-  /** See cluster/health/stream-ports.ts. */
+  /** See reporting/migrations/stream-ports.ts. */
   readonly streams: Pick<StreamPorts, 'test'>;
   readonly isShared?: MigrationTarget['isShared'];
   /** Never rejects. */

@@ -15,6 +15,7 @@ import type { Part, PartContext } from '../part.ts';
 import { createCpuWatch } from './cpu-watch.ts';
 import { createLiveMedia } from './live-media.ts';
 import { createMigrationWatch, type MigrationWatchDeps } from './migration-watch.ts';
+import { createStreamPorts } from './stream-ports.ts';
 
 /** A slow comparison must not cost a plan the results of the connection tests. */
 const COMPARE_MS: Millis = 15_000;
@@ -23,17 +24,21 @@ const WITHOUT_LIBVIRT: Part<'migrations'>['methods'] = {
   predict: async () => [],
   reach: async () => [],
   retest() {},
+  blockedPort: async () => undefined,
+  'migration-port': () => ({ range: '' }),
   'check-migration': () => ({ faults: [], oneWay: [] }),
   'missing-paths': () => ({ missing: [] }),
 };
 
 export function createMigrationChecks(context: PartContext): Part<'migrations'> {
-  if (context.hasLibvirt !== true) return { methods: WITHOUT_LIBVIRT };
+  const { probes } = context.ports;
+  if (context.hasLibvirt !== true || probes === undefined) return { methods: WITHOUT_LIBVIRT };
   const { self, core, ports, clock, runDirectory } = context;
+  const streams = createStreamPorts({ ...context, probes });
   const deps: MigrationWatchDeps = {
     ...context,
     redactor: async () => createRedactor(await core.secrets()).redact,
-    streams: { test: core.testStream },
+    streams,
     isShared: (host) => isSharedNetwork(ports, host),
     media: createLiveMedia(context),
     members: () => context.state.view?.members.map(({ id }) => id) ?? [],
@@ -79,6 +84,11 @@ export function createMigrationChecks(context: PartContext): Part<'migrations'> 
       predict: connections.predict,
       reach: connections.reach,
       retest: connections.retest,
+      async blockedPort(to, data) {
+        const found = await streams.test(to, data, 'failed');
+        return typeof found === 'object' ? `${found.cause}. To fix this, ${found.fix.text}` : undefined;
+      },
+      'migration-port': streams.answer,
       async 'check-migration'() {
         const [faults, devices] = await Promise.all([connections.refresh(), deviceFaults()]);
         await waitAtMost(clock, COMPARE_MS, cpus.refresh());

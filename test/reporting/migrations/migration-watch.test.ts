@@ -1,10 +1,10 @@
 /** When a node tests its migration connections, and what it reports. */
 import { expect, test } from 'vitest';
 import { type Address, HostError } from '#src/base/ports.ts';
-import { createStreamPorts } from '#src/cluster/health/stream-ports.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import { createLiveMedia } from '#src/reporting/migrations/live-media.ts';
 import { createMigrationWatch } from '#src/reporting/migrations/migration-watch.ts';
+import { createStreamPorts } from '#src/reporting/migrations/stream-ports.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { ledgerOf, record } from '#test/membership/support/samples.ts';
 import { entry } from '#test/resources/service-samples.ts';

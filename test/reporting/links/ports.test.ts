@@ -3,10 +3,10 @@ import { describe, expect, test } from 'vitest';
 import type { NeededPort } from '#src/api/types/host-facts.ts';
 import { HostError, type ProbeResult, type Probes } from '#src/base/ports.ts';
 import type { PortReply } from '#src/cluster/base/call-schemas.ts';
-import { createPortResponder, testPorts } from '#src/cluster/health/port-tests.ts';
-import { createPortWatch } from '#src/cluster/health/port-watch.ts';
 import { firewallOf } from '#src/conditions/firewall.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
+import { createPortResponder, testPorts } from '#src/reporting/links/port-tests.ts';
+import { createPortWatch } from '#src/reporting/links/port-watch.ts';
 import { lineOf } from '#src/views/doctor/finding.ts';
 import { healthyPorts, portFindings } from '#src/views/doctor/ports.ts';
 import { decodeHeartbeat, encodeHeartbeat } from '#src/wire/heartbeat-codec.ts';
@@ -45,7 +45,7 @@ describe('the periodic probe', () => {
           state.probes++;
           return self === 1 ? state.result : 'open';
         },
-        rejectedAt: () => (self === 1 && state.rejects ? clock.now() : undefined),
+        rejectedFor: () => (self === 1 && state.rejects ? 0 : undefined),
         detectFirewall: async () => (self === 2 ? 'nft inet f i' : 'firewalld'),
         announce: (fields) => void sent.set(self, heartbeat(fields)),
         emit: ({ name, message }) => void events.push(`${name} ${message}`),

@@ -2,10 +2,12 @@
  * Warns about failing hardware: this host's RAID arrays and bonds, and the sensors of the peers that it would fence. No
  * decision depends on these warnings.
  */
-import type { Files, Millis } from '#src/base/ports.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
+
+import { sameJson } from '#src/base/json.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
+import type { CoreState } from '#src/cluster/reporter/view.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -14,16 +16,8 @@ import type { NodeConfig } from '#src/config/model.ts';
 import type { SensorFault } from '#src/fencing/drivers/driver.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { mayBelongToGuest } from '#src/preflight/disks/guest-arrays.ts';
-import { createRaidParser, type RaidFault } from './hardware-raid.ts';
-import { createSensorWatch, type SensorWatch, type SensorWatchDeps } from './hardware-sensors.ts';
-
-export interface HardwareWatch extends SensorWatch {
-  warnings(): readonly Condition[];
-}
-
-export interface HardwareWatchDeps extends SensorWatchDeps, Pick<NodeContext, 'emit' | 'ledger'> {
-  readonly ports: SensorWatchDeps['ports'] & { readonly files: Pick<Files, 'read' | 'list'> };
-}
+import type { Part, PartContext } from '../part.ts';
+import { createRaidParser, type RaidFault } from './raid.ts';
 
 interface BondFault {
   readonly kind: 'bond';
@@ -42,15 +36,26 @@ const BONDS = '/proc/net/bonding';
 /** A failed air conditioner triggers many sensors, and they share one warning. */
 const MAX_LISTED = 6;
 
-export function createHardwareWatch(deps: HardwareWatchDeps): HardwareWatch {
-  const { clock, files, log } = deps.ports;
-  const known = new Map<NodeId, readonly Tracked[]>();
+export function createHardwareWatch(deps: PartContext): Part<'hardware'> {
+  const { clock, files } = deps.ports;
+  const memo = deps.memo<readonly (readonly [NodeId, readonly Tracked[]])[]>('faults');
+  const known = new Map(memo.get());
+  let sensors: CoreState['sensors'] | undefined;
   const raidFaults = createRaidParser();
-  const sensors = createSensorWatch(deps, (node, faults) =>
-    faults === undefined ? known.delete(node) : update(node, faults.map(described)),
-  );
   // The links of a host that has just booted need a few seconds to come up.
   const loop = createLoop(clock, check, INTERVAL_MS);
+
+  function remember(): void {
+    if (!sameJson([...known], memo.get() ?? [])) memo.set([...known]);
+  }
+
+  function follow(): void {
+    if (sensors === deps.state.sensors) return;
+    sensors = deps.state.sensors;
+    for (const id of known.keys()) if (id !== deps.self && !sensors.has(id)) known.delete(id);
+    for (const [id, faults] of sensors) update(id, faults.map(described));
+    remember();
+  }
 
   function update(id: NodeId, faults: readonly Fault[]): void {
     const node = deps.config().nodes.find((one) => one.id === id);
@@ -100,26 +105,21 @@ export function createHardwareWatch(deps: HardwareWatchDeps): HardwareWatch {
       for (const bond of await files.list(BONDS).catch(() => []))
         faults.push(...bondFaults(bond, await read(`${BONDS}/${bond}`)));
       if (!loop.stopped.aborted) update(deps.self, faults);
+      remember();
     } catch (error) {
-      log.debug({ error: String(error) }, 'cannot read the state of RAID arrays and bonds');
+      deps.log.debug({ error: String(error) }, 'cannot read the state of RAID arrays and bonds');
     }
     return INTERVAL_MS;
   }
 
   return {
-    start() {
-      sensors.start();
-      loop.start();
-    },
-    follow: sensors.follow,
+    ...loop,
+    methods: {},
+    follow,
     warnings: () =>
       deps
         .config()
         .nodes.flatMap((node) => conditions(node.name, notIgnored(node, known.get(node.id) ?? []))),
-    stop() {
-      loop.stop();
-      sensors.stop();
-    },
   };
 }
 

@@ -1,16 +1,19 @@
 /** Hardware warnings. The files have the format of the kernel's drivers/md/md.c and drivers/net/bonding/bond_procfs.c. */
 import { describe, expect, test } from 'vitest';
-import { createRaidParser } from '#src/cluster/health/hardware-raid.ts';
-import { createHardwareWatch } from '#src/cluster/health/hardware-watch.ts';
+import { createSensorWatch } from '#src/cluster/health/hardware-sensors.ts';
 import { publishedByPeers } from '#src/cluster/health/published-warnings.ts';
 import { warningsKey, warningsRecord } from '#src/cluster/ledger/warning-records.ts';
+import type { CoreState } from '#src/cluster/reporter/view.ts';
 import type { SensorFault } from '#src/fencing/drivers/driver.ts';
 import type { Ledger, View } from '#src/membership/types.ts';
+import { createHardwareWatch } from '#src/reporting/hardware/part.ts';
+import { createRaidParser } from '#src/reporting/hardware/raid.ts';
 import { relayed } from '#src/reporting/status/relayed-warning.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { configText } from '#src/sim/daemon-run.ts';
 import { asked, eventsOf, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { realPorts } from '#test/fencing/support/world.ts';
+import { fakeContext } from '#test/reporting/fake-context.ts';
 import { clusterConfig } from '#test/simulator/cluster-config.ts';
 import type { World } from '#test/simulator/world-type.ts';
 
@@ -143,6 +146,17 @@ describe('in a cluster', () => {
     expect(world.services.starts).toHaveLength(2);
   });
 
+  test('a restart of the reporter neither repeats nor forgets a fault', async () => {
+    const world = await runningCluster(plan);
+    put(world, '/proc/mdstat', FAILED);
+    await world.run(20_000);
+    const before = warnings(world);
+    world.host(2).daemon?.restartParts();
+    expect(warnings(world)).toEqual(before);
+    await world.run(20_000);
+    expect(events(world)).toHaveLength(1);
+  });
+
   test('no remedy writes to an array on a logical volume', async () => {
     const world = await runningCluster(plan);
     put(world, '/sys/class/block/dm-3/dm/uuid', 'LVM-abc\n');
@@ -196,24 +210,33 @@ describe('sensors', () => {
         state.isOpen = false;
       },
     };
-    const watch = createHardwareWatch({
-      self: 1,
+    const { context } = fakeContext([], () => '');
+    const copy = { sensors: new Map() };
+    const part = createHardwareWatch({
+      ...context,
+      state: copy as unknown as CoreState,
       config: () => config,
-      ledger: () => new Map(),
       emit: ({ name }) => void state.events.push(name),
-      wouldFence: () => state.wouldFence,
-      mayRead: () => state.isUp,
-      checkDevices() {
-        state.deviceChecks += 1;
-      },
-      openReader: () => ({ label: 'ipmi', reader }),
-      ports: {
-        ...realPorts(),
-        clock: createClock(timeline, 0, { over: false }),
-        files: { read: async () => undefined, list: async () => [] },
-      },
     });
-    watch.start();
+    const sensors = createSensorWatch(
+      {
+        self: 1,
+        config: () => config,
+        wouldFence: () => state.wouldFence,
+        mayRead: () => state.isUp,
+        checkDevices() {
+          state.deviceChecks += 1;
+        },
+        openReader: () => ({ label: 'ipmi', reader }),
+        ports: { ...realPorts(), clock: createClock(timeline, 0, { over: false }) },
+      },
+      (node, faults) => {
+        copy.sensors = new Map(faults && [[node, faults]]);
+        part.follow?.();
+      },
+    );
+    sensors.start();
+    const watch = { follow: sensors.follow, warnings: () => part.warnings?.() ?? [] };
     return { config, state, watch, run: (ms: number) => timeline.run(ms, () => {}) };
   }
 

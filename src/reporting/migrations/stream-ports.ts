@@ -10,15 +10,15 @@ import { canonicalIp } from '#src/base/address.ts';
 import { type Host, isBlocked, type Probes, readTextOrEmpty } from '#src/base/ports.ts';
 import { createQueue } from '#src/base/queue.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { allowPort, type BlockedStream, cannotConnect, MIGRATION_PORTS } from '#src/conditions/firewall.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { detectFirewall } from './firewall.ts';
-import { createPortResponder } from './port-tests.ts';
+import { detectFirewall } from '#src/reporting/links/firewall.ts';
+import { createPortResponder } from '#src/reporting/links/port-tests.ts';
+import type { PartContext } from '../part.ts';
 
 export interface StreamPortsDeps
-  extends Pick<NodeContext, 'self' | 'clock' | 'config' | 'ledger' | 'nodeName' | 'rpc'> {
+  extends Pick<PartContext, 'self' | 'clock' | 'config' | 'ledger' | 'nodeName' | 'rpc'> {
   readonly probes: Probes;
   readonly ports: Pick<Host, 'commands' | 'files'>;
 }

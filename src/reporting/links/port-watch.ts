@@ -6,9 +6,8 @@
  * It also detects a firewall that rejects the UDP port. If both nodes send from that port, a stateful firewall passes
  * some of the heartbeats as replies, so the link appears to be up.
  */
-import { type Address, type Blocked, isBlocked, type Millis, type Probes, pause } from '#src/base/ports.ts';
+import { type Blocked, isBlocked, type Millis, type Probes, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { type GuardDeps, skip, unguarded } from '#src/cluster/base/guard.ts';
 import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -18,12 +17,13 @@ import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { BlockedLink, Heartbeat } from '#src/wire/types.ts';
 
-export interface PortWatchDeps extends GuardDeps, Pick<NodeContext, 'clock' | 'nodeName' | 'emit'> {
+export interface PortWatchDeps extends Pick<NodeContext, 'clock' | 'nodeName' | 'emit'> {
   readonly self: NodeId;
   readonly peers: () => readonly PeerView[];
   readonly address: (node: NodeId, link: number) => NodeAddress | undefined;
   readonly connect: Probes['connect'];
-  readonly rejectedAt: (to: Address) => Millis | undefined;
+  /** See Observations.rejectedFor. */
+  readonly rejectedFor: (node: NodeId, link: number) => Millis | undefined;
   readonly detectFirewall: () => Promise<string | undefined>;
   /** Sets these fields in this node's heartbeats. */
   readonly announce: (fields: Pick<Heartbeat, 'blocked' | 'firewall'>) => void;
@@ -33,8 +33,6 @@ export interface PortWatch extends Loop {
   /** Probes every path now, as often as a fault requires. */
   refresh(): Promise<void>;
   warnings(): readonly Condition[];
-  /** This host's firewall. It is known only while there is a network fault. */
-  firewall(): string | undefined;
 }
 
 interface Path {
@@ -48,6 +46,9 @@ interface Path {
   rejections: number;
 }
 
+/** The other reporting parts wake up at this interval too. */
+const IDLE_INTERVAL_MS: Millis = 5_000;
+/** The interval while a fault is being confirmed. */
 const CHECK_INTERVAL_MS: Millis = 2_000;
 const HEALTHY_INTERVAL_MS: Millis = 15_000;
 /** This allows for two retransmissions of the SYN. */
@@ -59,11 +60,9 @@ const POLL_MS: Millis = 100;
 const FAILURES = 3;
 /** ICMP errors are rate-limited, so a rejection is remembered for this long. */
 const REJECTION_MS: Millis = 10_000;
-/** A heartbeat must fit in one packet. */
-const MAX_ANNOUNCED = 8;
 
 export function createPortWatch(deps: PortWatchDeps): PortWatch {
-  const { self, clock, nodeName, guard = unguarded } = deps;
+  const { self, clock, nodeName } = deps;
   /** The working links, by peer incarnation. */
   let paths = new Map<string, Path>();
   let warnings = new Map<string, { readonly warning: Condition; readonly link: string }>();
@@ -94,9 +93,7 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
   }
 
   function countRejections(path: Path, silentFor: Millis): void {
-    const remote = deps.address(path.node, path.link);
-    const age =
-      clock.now() - ((remote && deps.rejectedAt({ host: remote.ip, port: remote.port })) ?? -Infinity);
+    const age = deps.rejectedFor(path.node, path.link) ?? Infinity;
     if (age > REJECTION_MS) path.rejections = 0;
     else if (age < CHECK_INTERVAL_MS && silentFor < CHECK_INTERVAL_MS) path.rejections++;
   }
@@ -120,8 +117,7 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
         countRejections(path, silentFor);
         const age = clock.now() - path.probedAt;
         // Each probe requires a newer heartbeat, so that a dead daemon or a cut cable is not reported as a firewall.
-        if (silentFor < age && (path.failures > 0 || age >= HEALTHY_INTERVAL_MS))
-          void guard(probe, skip)(path);
+        if (silentFor < age && (path.failures > 0 || age >= HEALTHY_INTERVAL_MS)) void probe(path);
       }
     }
   }
@@ -160,9 +156,9 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
     }
     if (trouble.checks < 2 || key === trouble.key) return;
     trouble.key = key;
-    void guard(async () => {
-      firewall = await deps.detectFirewall();
-    }, skip)();
+    void deps.detectFirewall().then((found) => {
+      firewall = found;
+    });
   }
 
   function check(): Millis {
@@ -190,17 +186,17 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
     const unheard = all.filter(({ links }) => links.every(({ up }) => !up)).map(({ id }) => id);
     followTrouble([...unheard, ...found.keys()].join());
     deps.announce({
-      ...(blocked.length > 0 && { blocked: blocked.slice(0, MAX_ANNOUNCED) }),
+      ...(blocked.length > 0 && { blocked }),
       ...(firewall !== undefined && { firewall }),
     });
-    return CHECK_INTERVAL_MS;
+    const isSuspected = [...paths.values()].some(({ failures, rejections }) => failures + rejections > 0);
+    return isSuspected || (trouble.checks > 0 && trouble.checks <= FAILURES)
+      ? CHECK_INTERVAL_MS
+      : IDLE_INTERVAL_MS;
   }
 
   return {
-    ...createLoop(
-      clock,
-      guard(check, () => CHECK_INTERVAL_MS),
-    ),
+    ...createLoop(clock, check),
     async refresh() {
       const tests = [...paths.values()].map(async (path) => {
         for (let attempt = 0; attempt < FAILURES; attempt++) {
@@ -213,6 +209,5 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
       if (tests.length > 0) check();
     },
     warnings: () => [...warnings.values()].map(({ warning }) => warning),
-    firewall: () => firewall,
   };
 }
