@@ -2,8 +2,10 @@
  * Parses a host's DRBD configuration from `drbdadm dump-xml`. Options from `common` are distinguished from those of a
  * resource. With DRBD 9, each connection may also have its own.
  */
+
 import { canonicalIp } from '#src/base/address.ts';
 import { descendants, find, readTree, textAt, type XmlNode } from '#src/base/xml/tree.ts';
+import { nodesOfHost } from '#src/config/node-names.ts';
 
 export interface DrbdDefinition {
   readonly name: string;
@@ -162,4 +164,14 @@ export function setOption(
 ): string {
   const place = own.has(option) ? `in ${file}, set` : `in the "common" section of ${template}, set`;
   return `${place} ${line} and run drbdadm adjust all`;
+}
+
+/** Returns the nodes that match the host's name (with or without the domain) or address. There should be one. */
+export function nodesMeant<Node extends { readonly name: string; readonly ips: readonly string[] }>(
+  { names, ips }: DrbdHost,
+  nodes: readonly Node[],
+): readonly Node[] {
+  const named = names.flatMap((name) => nodesOfHost(nodes, name));
+  const addressed = nodes.filter((node) => node.ips.some((ip) => ips.includes(ip)));
+  return [...new Set([...named, ...addressed])];
 }

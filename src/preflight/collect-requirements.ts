@@ -10,9 +10,15 @@ import type { XmlElement } from '#src/config/xml/element.ts';
 import { firstProgram } from './command-line.ts';
 import { drbdUse } from './drbd/use.ts';
 import { type LockspaceUse, lockspaceUses } from './lockspaces/use.ts';
-import { networkOf } from './networks.ts';
 import { type PlaceOf, placeIn, resourcePlaces, WHOLE_FILE } from './places.ts';
-import { belongsToHost, broughtBy, mayAddRoute, mayProvideAnything, resourcesBefore } from './provided.ts';
+import {
+  belongsToHost,
+  broughtBy,
+  mayAddRoute,
+  mayProvideAnything,
+  networkOf,
+  resourcesBefore,
+} from './provided.ts';
 import type { Requirement } from './requirements.ts';
 import { mountPointsOf, type ResourceWant, wantsOf } from './resource-requirements.ts';
 

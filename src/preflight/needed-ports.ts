@@ -12,11 +12,10 @@ import type { AgentRegistry } from '#src/config/agent.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import { parseDefinitions, valuesOf } from '#src/drbd/definitions.ts';
+import { nodesMeant, parseDefinitions, valuesOf } from '#src/drbd/definitions.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { migrantOf, migratable } from '#src/resources/migratable.ts';
 import { type AskPorts, ask, askAsRoot } from './ask-host.ts';
-import { nodesMeant } from './drbd/hosts-check.ts';
 import { lockspaceUses } from './lockspaces/use.ts';
 
 interface Input extends AskPorts {

@@ -1,12 +1,9 @@
 /** Checks that this host has its own addresses, and is connected to the networks of the floating addresses. */
 import { parseInterfaces } from '#src/agents/interfaces.ts';
-import { IP, ipOf } from '#src/agents/mapped/addresses.ts';
-import { isOn } from '#src/agents/mapped/attribute-kinds.ts';
-import { parametersOf } from '#src/agents/mapped/mapped-type.ts';
+import { ipOf } from '#src/agents/mapped/addresses.ts';
 import { ipBits } from '#src/base/address.ts';
 import { parseJson } from '#src/base/json.ts';
 import { advise } from '#src/conditions/advise.ts';
-import type { ResourceConfig } from '#src/config/model.ts';
 import { type AskPorts, ask } from './ask-host.ts';
 import type { HostItem, RequirementOf, UnmetRequirement } from './requirements.ts';
 
@@ -18,14 +15,6 @@ interface Route {
   readonly dev?: string;
   readonly scope?: string;
   readonly flags?: readonly string[];
-}
-
-/** An address with an explicit interface needs no route, and neither does a loopback address. */
-export function networkOf({ type, name, attributes }: ResourceConfig): readonly Network[] {
-  if (type !== 'ip') return [];
-  const { ip, cidr_netmask: length, nic } = parametersOf(IP, attributes, name);
-  if (ip === undefined || nic !== undefined || ip.startsWith('127.')) return [];
-  return [{ kind: 'network', ip, length, needsLink: isOn(attributes['monitor_link'], true) }];
 }
 
 /** IPaddr2 finds the interface by its route. The routes are read once per address family. */

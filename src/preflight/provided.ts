@@ -1,10 +1,10 @@
 /** Determines what the services themselves provide, which a host therefore lacks while they run elsewhere. */
 import { IP } from '#src/agents/mapped/addresses.ts';
+import { isOn } from '#src/agents/mapped/attribute-kinds.ts';
 import { parametersOf } from '#src/agents/mapped/mapped-type.ts';
 import { drbdResourcesOf, guestsOf, serviceOfGuest, volumesOf } from '#src/config/guests.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import { networkOf } from './networks.ts';
 import type { HostItem } from './requirements.ts';
 import { mountPointsOf } from './resource-requirements.ts';
 
@@ -104,6 +104,18 @@ export function mayProvideAnything(resource: ResourceConfig): boolean {
   return (
     ['script', 'systemd', 'process', 'ocf'].includes(resource.type) && mountPointsOf([resource]).length === 0
   );
+}
+
+/** An address with an explicit interface needs no route, and neither does a loopback address. */
+export function networkOf({
+  type,
+  name,
+  attributes,
+}: ResourceConfig): readonly Extract<HostItem, { kind: 'network' }>[] {
+  if (type !== 'ip') return [];
+  const { ip, cidr_netmask: length, nic } = parametersOf(IP, attributes, name);
+  if (ip === undefined || nic !== undefined || ip.startsWith('127.')) return [];
+  return [{ kind: 'network', ip, length, needsLink: isOn(attributes['monitor_link'], true) }];
 }
 
 /** An address on an explicit interface adds the route to its own network. */

@@ -2,6 +2,7 @@
 import { suggestion } from '#src/base/suggest.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { type AskPorts, askAsRoot } from './ask-host.ts';
+import { VGS_OPTIONS } from './disks/group-uuids.ts';
 import type { Requirement, RequirementOf, UnmetRequirement } from './requirements.ts';
 
 /** A volume group as vgs shows it. */
@@ -16,9 +17,6 @@ interface VolumeGroup {
 /** LVM needs both daemons to create the new locks, and refuses while a volume is active. */
 const CONDITION =
   'while picket and lvmlockd are running and the volumes of the group are inactive on all nodes';
-
-/** Without --nolocking, vgs would wait for the locks of shared volume groups. */
-export const VGS_OPTIONS = ['--nolocking', '--readonly', '--foreign', '--shared', '--noheadings'];
 
 /** Returns undefined if vgs fails or times out. */
 async function volumeGroups(ports: AskPorts): Promise<readonly VolumeGroup[] | undefined> {

@@ -234,7 +234,7 @@ export const CALLS = {
     }),
     45_000,
   ),
-  /** See health/stream-ports.ts. `port` is set if the member listens. `diagnose` closes that port, and detects the firewall. */
+  /** See reporting/migrations/stream-ports.ts. `port` is set if the member listens. `diagnose` closes that port, and detects the firewall. */
   'migration-port': member(
     object({
       host: text(),

@@ -1,7 +1,9 @@
 /** Identifies this host's volume groups, even if none of their volumes is active. */
 import type { Clock, Millis } from '#src/base/ports.ts';
 import { type AskPorts, askAsRoot } from '../ask-host.ts';
-import { VGS_OPTIONS } from '../volume-groups.ts';
+
+/** Without --nolocking, vgs would wait for the locks of shared volume groups. */
+export const VGS_OPTIONS = ['--nolocking', '--readonly', '--foreign', '--shared', '--noheadings'];
 
 /** vgs reads every disk, so all callers share its result for this long. */
 const MAX_AGE: Millis = 60_000;

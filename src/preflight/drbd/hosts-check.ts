@@ -1,7 +1,6 @@
 /** Checks that a DRBD resource has copies on exactly the nodes that may run its service, under matching names. */
 import { listed } from '#src/conditions/format.ts';
-import { nodesOfHost } from '#src/config/node-names.ts';
-import { type DrbdDefinition, type DrbdHost, hasCopy } from '#src/drbd/definitions.ts';
+import { type DrbdDefinition, type DrbdHost, hasCopy, nodesMeant } from '#src/drbd/definitions.ts';
 import { type Complaint, error, warning } from '../requirements.ts';
 import type { DrbdUse, DrbdUseNode } from './use.ts';
 
@@ -110,11 +109,4 @@ function disklessComplaints(host: string, node: DrbdUseNode | undefined, file: s
 
 function calledBy({ names, ips }: DrbdHost): string {
   return names.length > 0 ? names.join(' ') : (ips[0] ?? 'an unnamed host');
-}
-
-/** Returns the nodes that match the host's name (with or without the domain) or address. There should be one. */
-export function nodesMeant({ names, ips }: DrbdHost, nodes: readonly DrbdUseNode[]): readonly DrbdUseNode[] {
-  const named = names.flatMap((name) => nodesOfHost(nodes, name));
-  const addressed = nodes.filter((node) => node.ips.some((ip) => ips.includes(ip)));
-  return [...new Set([...named, ...addressed])];
 }

@@ -7,6 +7,7 @@ import { installCommand } from '#src/conditions/packages.ts';
 import {
   type DrbdDefinition,
   hasCopy,
+  nodesMeant,
   parseDefinitions,
   setOption,
   valuesOf,
@@ -25,7 +26,7 @@ import {
 import { isActive, unitStates } from '#src/preflight/unit-states.ts';
 import { dataComplaints } from './data-check.ts';
 import { fencingComplaints, HANDLERS } from './fencing-check.ts';
-import { hostComplaints, nodesMeant } from './hosts-check.ts';
+import { hostComplaints } from './hosts-check.ts';
 import { groupComplaints, lvmComplaints } from './lvm-check.ts';
 import { isFound, readLvmSettings } from './lvm-settings.ts';
 import { networkComplaints } from './network-check.ts';

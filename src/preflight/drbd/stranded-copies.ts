@@ -10,11 +10,11 @@ import {
   type DrbdDefinition,
   type DrbdHost,
   hasCopy,
+  nodesMeant,
   parseDefinitions,
   valuesOf,
 } from '#src/drbd/definitions.ts';
 import { type AskPorts, askAsRoot } from '../ask-host.ts';
-import { nodesMeant } from './hosts-check.ts';
 
 export const MOVE_COPIES = 'see "Move the DRBD copies to another node" in docs/runbooks.md';
 export const REPLACE_HOST = 'To replace the hardware, follow "Replace a host" in docs/runbooks.md';
