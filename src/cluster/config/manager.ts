@@ -16,11 +16,10 @@ import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { retiredServices, withRetired } from '#src/cluster/ledger/retired.ts';
 import { nodesToUpgrade } from '#src/cluster/ledger/upgrade.ts';
-import type { Supervisor } from '#src/cluster/reporter/supervisor.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { withoutImplied } from '#src/config/implied.ts';
-import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
+import type { ClusterConfig, ConfigProblem, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { redactingAgents } from '#src/config/secrets/redacting-agents.ts';
 import { createRedactor, type Redactor } from '#src/config/secrets/redactor.ts';
@@ -49,7 +48,8 @@ export interface ConfigManagerDeps extends Pick<NodeContext, 'membership' | 'nex
     'self' | 'incarnation' | 'configuration' | 'agents' | 'ports' | 'log' | 'runDirectory' | 'hasHostChecks'
   >;
   readonly rpc: () => ClusterRpc;
-  readonly reports: Pick<Supervisor, 'part'>;
+  /** Rejects with UnavailableError while the reporter does not run the check. */
+  readonly checkHost: (what: TextToCheck) => Promise<readonly ConfigProblem[]>;
   readonly use: LocalConfigDeps['use'];
   /** Repeats the host checks of the readiness. */
   readonly recheck: () => Promise<void>;
@@ -299,7 +299,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
       async check(what) {
         // A full check also updates the readiness, so that status immediately agrees with its result.
         const [problems] = await Promise.all([
-          deps.reports.part('host').problems(what),
+          deps.checkHost(what),
           what.only === undefined && deps.recheck(),
         ]);
         return { problems };

@@ -128,6 +128,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     ...shared,
     use: hooks.configChanged,
     diskObjections: disks.objections,
+    checkHost: (what) => reports.part('host').problems(what),
     recheck: (): Promise<void> => watches.fitness.refresh(),
   });
   const agents = guardDrbd(disks.guard(guardGuests(node, () => guests.lifecycle)), () => drbd);
