@@ -72,6 +72,10 @@ test.each([
   ['pinned 99000851 migrate:1 +1.2 daemon-hangs:1 +26.4 disk-slow:1 leave:1/85.6', ['late-start']],
   ['recommended 99001545 witness-slow +7.2 disk-read-only:2 +10.4 crash:2', []],
   ['recommended 99001737 cords:1/23.8 +11.6 daemon:2', ['no-proof']],
+  [
+    'recommended 99001866 load witness-slow +34.2 leave:1/11.8 +2.6 data-hangs:1 +0.2 data-disk:1/6.2',
+    ['storage-fence'],
+  ],
   ['no-witness 7 daemon-hangs:1', ['no-keeper']],
   ['recommended 1 witness/60 cords:1', ['isolated-host']],
   ['recommended 1 cable +15 cords:1', ['no-proof']],

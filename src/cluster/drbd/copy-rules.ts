@@ -36,8 +36,12 @@ export function observe(
   previous?: ReplicaState,
 ): CopyRecord {
   const { boot, own, peers } = copies;
-  if (isCompared(state) && state.synchronized)
-    return { boot, verified: true, supersedes: marksOf(peers, ({ isPending }) => isPending !== true) };
+  if (isCompared(state) && state.synchronized) {
+    // A reading proves nothing about a mark that has arrived since, and a hung disk prevents further readings.
+    const isNew = state !== previous;
+    const supersedes = isNew ? marksOf(peers, ({ isPending }) => isPending !== true) : own.record?.supersedes;
+    return { boot, verified: true, supersedes };
+  }
   const wasVerified = isVerified(copies);
   const needsComparison = isDoubtful(copies, state, previous);
   const isOnlyCopy = state.connected && state.disklessPeer !== undefined;

@@ -265,3 +265,9 @@ test('both members describe a split brain identically, and an offline node has n
   expect(splitBrain({ ...all, own: all.peers[0] ?? all.own, peers: [all.own] })).toEqual(splitBrain(all));
   expect(splitBrain(copies(USED_ALONE, CHOSEN, false))).toBeUndefined();
 });
+
+test('only a reading that follows a mark of the peer supersedes it', () => {
+  const before = copies(CLEAN, USED_ALONE);
+  expect(observe(before, IN_SYNC, 9, IN_SYNC).supersedes).toEqual(CLEAN.supersedes);
+  expect(observe(before, { ...IN_SYNC }, 9, IN_SYNC).supersedes).toEqual([USED_ALONE.diverged?.since]);
+});
