@@ -6,7 +6,7 @@ import { frameOf, step } from '#src/apps/cli/status/watch.ts';
 import { check, checkLine } from '#src/views/status/check.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
-import { healthy, service } from '#test/api/sample-status.ts';
+import { healthy, reporting, service, worded } from '#test/api/sample-status.ts';
 import { serve, tempDirectory } from '#test/api/serve.ts';
 import { BIN, runCli } from './run-cli.ts';
 import { guests, SITUATIONS } from './status-situations.ts';
@@ -49,8 +49,8 @@ test.each([
 });
 
 test('status --check prints one line, and reports UNKNOWN without a daemon', async () => {
-  const warnings = ['a | b\nc'];
-  const { socketPath } = await serve({ cluster: memoryCluster(healthy({ warnings, services: guests() })) });
+  const warning = reporting(worded('config.behind', 'a | b\nc'));
+  const { socketPath } = await serve({ cluster: memoryCluster(healthy({ ...warning, services: guests() })) });
   expect(await runCli('picket', ['status', '--check'], { socket: socketPath })).toEqual({
     code: 1,
     stdout: 'PICKET WARNING: a / b c\n',

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { createOcfAgent } from '#src/agents/ocf.ts';
 import { makeFixture } from '#test/agents/fixture.ts';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
-import { wounded } from '#test/api/sample-status.ts';
+import { reporting, worded, wounded } from '#test/api/sample-status.ts';
 import { serve } from '#test/api/serve.ts';
 import { PICKET_HOME } from '#test/lab/install.ts';
 import { run } from '#test/lab/run.ts';
@@ -112,7 +112,9 @@ async function observedNames(): Promise<string[]> {
   await writeFile(at('failing.xml'), xml.replace(at('script'), '/bin/false'));
   await writeFile(at('invalid.xml'), xml.replace('deadtime', 'deadtme'));
   const offline = await commandNames(cluster, WITHOUT_DAEMON);
-  const sample = await serve({ cluster: memoryCluster(wounded()) });
+  const steps = [{ command: ['ip', 'link'], condition: { kind: 'repaired', what: 'it works' } }] as const;
+  const conditions = [worded('legacy.wait', 'a wait', { since: 0, steps }), ...(wounded().conditions ?? [])];
+  const sample = await serve({ cluster: memoryCluster({ ...wounded(), ...reporting(...conditions) }) });
   await cluster.startPair();
   return [
     ...offline,
