@@ -5,7 +5,7 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { build, type Plugin } from 'esbuild';
-import { commitOf } from '#src/host/version-line.ts';
+import { commitOf } from '#src/apps/cli/version.ts';
 import { compilePage } from '#src/apps/web/compile-page.ts';
 
 const ROOT = resolve(import.meta.dirname, '..');

@@ -7,7 +7,7 @@ import type { ControlClient } from '#src/api/client.ts';
 import { createProgram } from '#src/apps/cli/program.ts';
 import { moveCommand } from '#src/apps/cli/services/command.ts';
 import { serviceListCommand } from '#src/apps/cli/services/list.ts';
-import { commitOf } from '#src/host/version-line.ts';
+import { commitOf } from '#src/apps/cli/version.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { serve } from '#test/api/serve.ts';
 import { bashCompletion } from '../../tools/manual/bash.ts';

@@ -177,7 +177,7 @@ test.each([
   ['doctor', '{"code":"INVAL","message":"unknown command","owner":null}', 'too-old'],
   ['cut-off', '{"code":"AGAIN","message":"the coordinator changed","owner":null}', 'too-old'],
   ['prepare', '{}', 'too-old'],
-  ['doctor', '{"code":"INVAL"}', 'invalid-reply'],
+  ['drbd-state', '{"code":"INVAL"}', 'invalid-reply'],
   ['doctor', '{"came":', 'invalid-reply'],
   ['cut-off', '{"code":"added-later"}', undefined],
   ['drbd-yield', '{"code":"AGAIN","message":"not now","owner":null}', undefined],

@@ -3,7 +3,7 @@
 import { cp, mkdir, readFile } from 'node:fs/promises';
 import { expect } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { versionLine } from '#src/host/version-line.ts';
+import { versionLine } from '#src/apps/cli/version.ts';
 import { brokenCounts } from '#test/lab/guest-hosts.ts';
 import { ROOT } from '#test/lab/install.ts';
 import { buildPackages } from '#test/lab/package.ts';

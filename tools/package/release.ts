@@ -1,6 +1,6 @@
 /** Derives the package version from package.json and the commit. */
 import { statSync } from 'node:fs';
-import { sourceOf } from '#src/host/version-line.ts';
+import { sourceOf } from '#src/apps/cli/version.ts';
 import { VERSION } from '#src/wire/version.ts';
 
 export interface Release {

@@ -12,7 +12,7 @@ await run('picket', async () => {
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     if (error.code === VERSION_REQUESTED) {
-      const { versionLine } = await import('#src/host/version-line.ts');
+      const { versionLine } = await import('./version.ts');
       print(await versionLine());
     }
     // Commander has already printed its message. A request for help or the version is not an error.

@@ -39,7 +39,7 @@ async function options(): Promise<DaemonOptions> {
     if (typeof read !== 'string') return read;
     if (read === 'help') process.stdout.write(USAGE);
     else {
-      const { versionLine } = await import('#src/host/version-line.ts');
+      const { versionLine } = await import('#src/apps/cli/version.ts');
       process.stdout.write(`${await versionLine()}\n`);
     }
     process.exit(0);

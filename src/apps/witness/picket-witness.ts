@@ -4,13 +4,13 @@
  */
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { versionLine } from '#src/apps/cli/version.ts';
 import type { DatagramSocket } from '#src/base/ports.ts';
 import { type Address, type Host, HostError } from '#src/base/ports.ts';
 import { escapeControls } from '#src/base/safe-text.ts';
 import { readKeyFile } from '#src/config/key-file.ts';
 import { createHost } from '#src/host/real-host.ts';
 import { spawnGroup } from '#src/host/spawn.ts';
-import { versionLine } from '#src/host/version-line.ts';
 import { createWitnessServer } from '#src/membership/witness/server.ts';
 import { readVote, writeVote } from '#src/membership/witness/vote-file.ts';
 import {

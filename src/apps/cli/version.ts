@@ -1,8 +1,8 @@
 /** The output of `--version`. The commit distinguishes builds that have the same version number. */
 import { buildText } from '#src/conditions/format.ts';
+import { createCommands } from '#src/host/commands.ts';
+import { createFiles } from '#src/host/files.ts';
 import { BUNDLED_COMMIT, VERSION } from '#src/wire/version.ts';
-import { createCommands } from './commands.ts';
-import { createFiles } from './files.ts';
 
 const GIT_TIMEOUT_MS = 10_000;
 
@@ -14,7 +14,7 @@ export interface Source {
 }
 
 export async function versionLine(): Promise<string> {
-  return buildText(VERSION, BUNDLED_COMMIT ?? (await commitOf(`${import.meta.dirname}/../..`)));
+  return buildText(VERSION, BUNDLED_COMMIT ?? (await commitOf(`${import.meta.dirname}/../../..`)));
 }
 
 /** The commit of the sources, followed by `, modified` if they have uncommitted changes. Empty if it is unknown. */
