@@ -265,7 +265,9 @@ describe('the architecture', () => {
     for (const source of importedBy('apps/daemon/picketd.ts')) {
       const { path } = source;
       // Other code cannot import the modules that have such calls.
-      const calls = isBelow(path, WORLDLY) ? withoutComments(source.text).match(BLOCKING) : null;
+      const calls = isBelow(path, [...WORLDLY, 'wire/messages.ts'])
+        ? withoutComments(source.text).match(BLOCKING)
+        : null;
       if (calls !== null) found[path] = [...new Set(calls)].sort().join(' ');
     }
     expect(found).toEqual(MAY_BLOCK);
