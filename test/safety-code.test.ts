@@ -3,29 +3,22 @@ import { existsSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { SABOTAGES } from '../tools/sabotage/list.ts';
 import { filesOf } from '../tools/sabotage/sabotage.ts';
-
-const SECTION =
-  readFileSync('ARCHITECTURE.md', 'utf8')
-    .split(/^## /m)
-    .find((one) => one.startsWith('Safety rules')) ?? '';
-const LISTED = [...SECTION.matchAll(/^\| `([\w/-]+\/)` \| (.+) \|$/gm)].flatMap(([, directory, names = '']) =>
-  names.split(', ').map((name) => `${directory}${name}.ts`),
-);
+import { SAFETY_CODE, SAFETY_RULES } from './sources.ts';
 
 test('every product file that a sabotage of S1 to S9 patches is listed', () => {
   const patched = SABOTAGES.filter(({ rules }) => rules.some((rule) => /^S\d$/.test(rule))).flatMap(filesOf);
-  expect(patched.filter((file) => !file.startsWith('sim/') && !LISTED.includes(file))).toEqual([]);
+  expect(patched.filter((file) => !file.startsWith('sim/') && !SAFETY_CODE.includes(file))).toEqual([]);
 });
 
 test('every named file is listed, and exists', () => {
-  expect(SECTION.match(/[\w/-]+\.ts\b/g)?.filter((file) => !LISTED.includes(file))).toEqual([]);
-  expect(LISTED.filter((file) => !existsSync(`src/${file}`))).toEqual([]);
+  expect(SAFETY_RULES.match(/[\w/-]+\.ts\b/g)?.filter((file) => !SAFETY_CODE.includes(file))).toEqual([]);
+  expect(SAFETY_CODE.filter((file) => !existsSync(`src/${file}`))).toEqual([]);
 });
 
 test('the safety code reads whole fence records only in order to rewrite them', () => {
   const readsWhole = (file: string): boolean =>
     /\b(fenceRecords|lastFenceOf|readFence)\(/.test(readFileSync(`src/${file}`, 'utf8'));
-  expect(LISTED.filter(readsWhole).sort()).toEqual([
+  expect(SAFETY_CODE.filter(readsWhole).sort()).toEqual([
     'cluster/fencing/controller.ts',
     'cluster/ledger/invalid-records.ts',
     'cluster/ledger/merge-view.ts',

@@ -1,7 +1,7 @@
 /** The import rules, and the rules for access to the outside world. They are stated only here. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { dirname, join, normalize } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { importedBy, type Source, sources, target, withoutComments } from './sources.ts';
 
 /**
  * The entries of each directory, from the bottom up. A file may import only from its own entry and from earlier ones, and
@@ -104,7 +104,6 @@ const MAY_BLOCK: Readonly<Record<string, string>> = {
   'host/watchdog/watchdog-driver.ts': 'existsSync readFileSync',
   // Only at startup and on exit.
   'apps/daemon/lock-code.ts': 'readFileSync',
-  'wire/messages.ts': 'readFileSync',
   'host/log-sink.ts': 'Atomics.wait fstatSync writeFileSync',
   // These calls run in other threads. commands.ts names `spawnGroup` as the default for other programs.
   'host/commands.ts': 'spawnGroup',
@@ -115,29 +114,6 @@ const MAY_BLOCK: Readonly<Record<string, string>> = {
 };
 const BLOCKING =
   /\b(?:\w+Sync|node:child_process|execa|spawnGroup|networkInterfaces|Atomics\.wait)\b|\bcreateCommands\(\)/g;
-
-interface Source {
-  /** Below src, e.g. `cli/demo/power.ts`. */
-  readonly path: string;
-  readonly text: string;
-  readonly imports: readonly string[];
-}
-
-const sources: readonly Source[] = readdirSync('src', { recursive: true, encoding: 'utf8' })
-  .filter((path) => /(?<!\.d)\.tsx?$/.test(path))
-  .sort()
-  .map((path) => {
-    const text = readFileSync(join('src', path), 'utf8');
-    const found = withoutComments(text).matchAll(/(?:\bfrom|\bimport)\s*\(?\s*'([^']+)'/g);
-    return { path, text, imports: [...found].map((match) => match[1] ?? '') };
-  });
-
-function withoutComments(text: string): string {
-  // Spaces preserve the offsets, so that line numbers remain correct.
-  return text.replaceAll(/\/\*[\s\S]*?\*\/|(?<![:'"`])\/\/.*/g, (comment) =>
-    comment.replaceAll(/[^\n]/g, ' '),
-  );
-}
 
 function anyOf(...patterns: readonly RegExp[]): RegExp {
   return new RegExp(patterns.map(({ source }) => source).join('|'), 'g');
@@ -166,23 +142,8 @@ function importsOf(source: Source): readonly string[] {
     .filter((path) => !path.endsWith('.json'));
 }
 
-/** The imported file below src, or undefined for a package or a Node.js module. */
-function target(source: Source, name: string): string | undefined {
-  if (name.startsWith('#src/')) return normalize(name.slice('#src/'.length));
-  if (name.startsWith('.')) return normalize(join(dirname(source.path), name));
-  return undefined;
-}
-
 function broken(rule: (source: Source) => readonly string[]): readonly string[] {
   return sources.flatMap((source) => rule(source).map((what) => `src/${source.path}: ${what}`));
-}
-
-function importedBy(program: string): readonly Source[] {
-  const byPath = new Map(sources.map((source) => [source.path, source]));
-  const loaded = new Set(sources.filter(({ path }) => path === program));
-  for (const source of loaded)
-    for (const name of source.imports) loaded.add(byPath.get(target(source, name) ?? '') ?? source);
-  return [...loaded];
 }
 
 describe('the architecture', () => {
