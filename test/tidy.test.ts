@@ -104,6 +104,7 @@ const MAY_BLOCK: Readonly<Record<string, string>> = {
   'host/watchdog/watchdog-driver.ts': 'existsSync readFileSync',
   // Only at startup and on exit.
   'apps/daemon/lock-code.ts': 'readFileSync',
+  'wire/messages.ts': 'readFileSync',
   'host/log-sink.ts': 'Atomics.wait fstatSync writeFileSync',
   // These calls run in other threads. commands.ts names `spawnGroup` as the default for other programs.
   'host/commands.ts': 'spawnGroup',
