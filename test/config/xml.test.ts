@@ -77,7 +77,7 @@ describe('malformed XML', () => {
       title: 'a bare &, but not in a comment',
       text: '<a><!-- & -->\n<b p="AT&T"/>\n</a>',
       lines: [
-        'f:2:9: error: XML syntax error: undefined entity (write &amp; for a literal &)',
+        'f:2:9: error: XML syntax error: unescaped & (write &amp; for a literal &)',
         '  | <b p="***& ...',
         '  |          ^',
       ],
@@ -127,7 +127,7 @@ describe('a hostile file', () => {
   it('expands no entities of its own and fetches nothing', () => {
     const text = '<!DOCTYPE a [<!ENTITY e SYSTEM "file:///etc/passwd">]>\n<a x="&e;"/>';
     expect(messagesFor(text)).toContainEqual(
-      expect.stringContaining('f:2:7: error: XML syntax error: undefined entity'),
+      expect.stringContaining('f:2:7: error: XML syntax error: unescaped &'),
     );
     expect(parseXml(text, 'f').root).toBeUndefined();
   });

@@ -38,7 +38,7 @@ export function describeSyntaxError(
   // The parser reads an entity up to the next semicolon, so it reports a bare & much later, often as another error.
   for (const { 0: found, index } of text.matchAll(BARE_AMPERSAND)) {
     if (index > stop) break;
-    if (found === '&') return fault(index, 'undefined entity', 'write &amp; for a literal &');
+    if (found === '&') return fault(index, 'unescaped &', 'write &amp; for a literal &');
   }
   if (odd !== undefined) return fault(stop, reason, `this is ${odd.description}`);
   if (reason === 'unexpected close tag.' && closed !== undefined)
