@@ -168,15 +168,20 @@ check_format() {
   return 1
 }
 
-# Prints the version of the running daemon and of each member of its cluster. The daemon is queried directly, because the
-# installed command may already belong to another version. A daemon that does not respond must not block its own repair.
-running_versions() {
+# Runs the JavaScript in $1 on the status of the running daemon. The daemon is queried directly, because the installed
+# command may already belong to another version. A daemon that does not respond must not block its own repair.
+query_status() {
   timeout 60 /usr/lib/picket/bin/node -e '
     require("http").get({ socketPath: process.argv[1], path: "/v1/status" }, async (response) => {
-      const { node, version, nodes, view } = await require("stream/consumers").json(response);
-      console.log(node, version);
-      for (const one of nodes) if (view?.members.includes(one.name)) console.log(one.name, one.version ?? "");
+      const { node, version, nodes, view, services } = await require("stream/consumers").json(response);
+      '"$1"'
     });' /run/picket/control.sock 2>/dev/null || :
+}
+
+# Prints the version of the running daemon and of each member of its cluster.
+running_versions() {
+  query_status 'console.log(node, version);
+    for (const one of nodes) if (view?.members.includes(one.name)) console.log(one.name, one.version ?? "");'
 }
 
 # This version can neither work with a daemon before 0.3.0, nor take over from one.
@@ -188,9 +193,18 @@ check_origin() {
   return 1
 }
 
+# Under Xen, a restarted daemon cannot prove which migration delivered a guest, so the guest could stay paused.
+check_migrations() {
+  grep -qs control_d /proc/xen/capabilities || return 0
+  migrating=$(query_status 'console.log(services.find(({ state }) => state === "migrating")?.id ?? "");')
+  [ -n "$migrating" ] || return 0
+  say "not installed: $migrating is migrating. Repeat the installation when the migration has finished"
+  return 1
+}
+
 # Runs before the daemon is stopped. $1 is the ledger format that the version being installed can read.
 before_install() {
-  check_format "$1" && check_origin
+  check_format "$1" && check_origin && check_migrations
 }
 
 # Runs before removal. Services move to other nodes, or stop if this is the last node.
