@@ -65,7 +65,7 @@ export interface ServiceEntry {
   readonly checked?: { readonly since: Millis; readonly from: 'starting' | 'started' } | undefined;
   /** How long the guest was paused by the migration that ended at `since`. Read it with `migrationPause`. */
   readonly arrival?: { readonly since: Millis; readonly pause: Millis } | undefined;
-  /** Why the service was started on its current owner, `choice.node`. Older versions do not write it. */
+  /** Why the service was started on its current owner, `choice.node`. */
   readonly choice?: Choice | undefined;
   /** The structure of `why`, if events rephrase it. */
   readonly whyParts?: WhyParts | undefined;

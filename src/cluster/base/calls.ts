@@ -130,7 +130,6 @@ export const CALLS = {
   'config-push': command(object(commands.configPushFields), { ok: flag(), problems: texts }),
 
   reboot: command(schemas.RebootStep),
-  /** This has its own name because an older release would ignore `reset` and start a shutdown, which hangs. */
   reset: command(schemas.RebootStep),
 
   /** Stores or ends the record of the operation that a client performs. */

@@ -1,5 +1,5 @@
 /**
- * The facts and notices that travel in a `report` request, and what their receiver does with them. The first release has
+ * The facts and notices that travel in a `report` request, and what their receiver does with them. The protocol has
  * no message for them, so the key takes the place of a service ID, and the value is in `reason`.
  */
 import { number, object, type Schema, text } from '#src/api/types/schema.ts';

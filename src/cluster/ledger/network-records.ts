@@ -11,7 +11,7 @@ import { serviceEntry } from './records.ts';
 
 const NONE: readonly NetworkState[] = [];
 
-/** The service's networks on a node with the given boot ID. Older versions report none. */
+/** The service's networks on a node with the given boot ID. */
 export function networksOf(
   record: HealthRecord | undefined,
   boot: string | undefined,

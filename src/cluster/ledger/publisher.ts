@@ -35,10 +35,7 @@ const SLOW_RETRY_MS: Millis = 60_000;
 export function createPublisher<Fact>(deps: PublisherDeps<Fact>): Publisher {
   let sending = false;
   let stopped = false;
-  /**
-   * The last report sent. It is not repeated until the retry delay has passed, because an older coordinator may store
-   * it in a form that never compares equal.
-   */
+  /** The last report sent. It is not repeated immediately, because its stored form may never compare equal. */
   let lastSent: string | undefined;
   let accepted = { text: '', times: 0 };
   let cancelRetry: Cancel = () => {};
@@ -78,9 +75,7 @@ export function createPublisher<Fact>(deps: PublisherDeps<Fact>): Publisher {
   };
 }
 
-/**
- * Encodes a fact as a report. The first release has no message for facts, so the key takes the place of a service ID.
- */
+/** Encodes a fact as a report. The protocol has no message for facts, so the key takes the place of a service ID. */
 export function factReport(epoch: Epoch, key: string, fact: unknown): Parameters<SendReport>[0] {
   return { type: 'report', epoch, service: key, resource: '', reason: JSON.stringify(fact) };
 }

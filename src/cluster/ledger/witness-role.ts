@@ -36,7 +36,7 @@ export interface WitnessRole {
   readonly optional?: true;
   /** Both nodes have stored `optional`. Only then may one of them become independent. */
   readonly agreed?: true;
-  /** Both nodes also allow for a waiver. Versions up to 0.2.0 do not, and drop this field. */
+  /** Both nodes also allow for a waiver. */
   readonly waivable?: true;
   /** The node that must stay without power, because neither it nor the witness has a record of a waiver. */
   readonly unplugged?: NodeId;

@@ -36,7 +36,7 @@ const ROUND_MS: Millis = 30_000;
 const SHORTEST_PAUSE_MS: Millis = 500;
 const MAX_PARALLEL = 4;
 
-/** The report uses a key in place of the service id, so that a coordinator of an earlier version ignores it. */
+/** The report uses a key in place of the service id. */
 export const STRAY_PREFIX = 'stray:';
 
 export function createStrayWatch(deps: StrayWatchDeps): StrayWatch {

@@ -18,9 +18,9 @@ export interface StoredVote {
   readonly epoch: Epoch;
   readonly members: readonly NodeId[];
   readonly lease: Millis;
-  /** Shows that a node has not had the vote since it left. Older versions drop this field when they store a vote. */
+  /** Shows that a node has not had the vote since it left. */
   readonly former?: readonly FormerHolder[];
-  /** The last boots in which each node held the vote, by node ID. Older versions drop this field too. */
+  /** The last boots in which each node held the vote, by node ID. */
   readonly boots?: Readonly<Record<NodeId, readonly GrantedBoot[]>>;
 }
 

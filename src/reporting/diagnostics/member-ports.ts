@@ -22,8 +22,7 @@ export async function testMemberPorts(
         return {};
     }
     const reply = await deps.rpc().ask(byName.get(name) ?? deps.self, 'ports', request);
-    if (!(reply instanceof Error)) return reply;
-    return reply.kind === 'too-old' ? {} : undefined;
+    return reply instanceof Error ? undefined : reply;
   }
   const isMigrating = deps.status().services.some(({ state }) => state === 'migrating');
   return testPorts([...byName.keys()], askMember, isMigrating);

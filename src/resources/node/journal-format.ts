@@ -24,9 +24,9 @@ export interface Journal {
   readonly allBegun: boolean;
   /** Services that were started and not stopped since. */
   readonly begun: readonly string[];
-  /** The configuration with which each service was started. Older versions do not write it. */
+  /** The configuration with which each service was started. */
   readonly configs?: Readonly<Record<string, string>>;
-  /** Services in `begun` that were started by an older Picket version, which recorded less detail. */
+  /** Only 0.3.0 reads this. */
   readonly unnoted?: readonly string[];
   readonly operations: readonly NotedOperation[];
 }
