@@ -207,9 +207,9 @@ describe('a node', () => {
       `error node2: ${path} differs from the key that node1 uses, so node2 cannot rejoin after its next restart | ${copy}`,
     ]);
     const missing = `key file ${path} is missing`;
-    expect(judged(FIRST, second({ key: { ...alone, problem: `${missing} (create it)`, summary: missing } }))).toEqual([
-      `error node2: key file ${path} is missing | ${copy}`,
-    ]);
+    expect(
+      judged(FIRST, second({ key: { ...alone, problem: `${missing} (create it)`, summary: missing } })),
+    ).toEqual([`error node2: key file ${path} is missing | ${copy}`]);
     const open = `key file ${path} can be used by group or others (mode 0644)`;
     const steps = [{ command: ['chmod', '600', path] }];
     expect(judged(FIRST, second({ key: { ...alone, problem: open, steps } }))).toEqual([

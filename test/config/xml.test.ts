@@ -74,6 +74,15 @@ describe('malformed XML', () => {
       ],
     },
     {
+      title: 'a password with a quote',
+      text: '<a passwd="SEC" RET=x"/>',
+      lines: [
+        'f:1:21: error: XML syntax error: unquoted attribute value',
+        '  | <a passwd="***" ***=* ...',
+        '  |                     ^',
+      ],
+    },
+    {
       title: 'a bare &, but not in a comment',
       text: '<a><!-- & -->\n<b p="AT&T"/>\n</a>',
       lines: [

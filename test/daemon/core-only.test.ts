@@ -51,7 +51,10 @@ test('services, nodes and cluster.xml can be managed with the core alone', async
   for (const line of ['disable a', 'enable a', 'move a n2', 'standby n2', 'online n2', 'may-leave'])
     await picket(line);
   const xml = await readFile(cluster.config, 'utf8');
-  await writeFile(`${directory}/next.xml`, xml.replace('config_version="1"', 'config_version="2"'));
+  await writeFile(
+    `${directory}/next.xml`,
+    xml.replace('config_version="1"', 'config_version="2"').replace('sleep 100000', 'sleep 100001'),
+  );
   await picket(`config push ${directory}/next.xml`);
   expect((await picket('doctor', 1)).match(/only its core on n1/g)).toHaveLength(1);
 

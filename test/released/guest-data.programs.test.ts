@@ -39,7 +39,8 @@ test('each backup of an incremental chain is restored, and the next backup conti
     expect(readFileSync(restored).equals(Buffer.concat(written, 1024 * KIB)), `backup ${index}`).toBe(true);
   }
   const writer = await store.begin('web0', DESCRIPTION.cluster);
-  const basis = await writer.increments?.findBasis({ ...DESCRIPTION, ...OWN }, 14).finally(writer.discard);
+  const basis = await writer.increments?.findBasis({ ...DESCRIPTION, ...OWN }, 14);
+  await writer.discard();
   expect(basis).toMatchObject({ parent: expect.anything() });
 });
 

@@ -11,7 +11,9 @@ test('a message has the same bytes as in 0.3.0', () => {
   const echoes = [{ node: 2, up: false }];
   const message = { sender: 1, link: 0, sequence: 2 ** 40, echoes, keys: [7], abilities: [4, 17] };
   const bytes = picket.Heartbeat.encode({ ...message, version: '0.3.0' }).finish();
-  expect(Buffer.from(bytes).toString('hex')).toBe('0801188080808080204a04080220007204070000009a0105302e332e30a201020411');
+  expect(Buffer.from(bytes).toString('hex')).toBe(
+    '0801188080808080204a04080220007204070000009a0105302e332e30a201020411',
+  );
 });
 
 test('absent fields have the defaults of their types', () => {

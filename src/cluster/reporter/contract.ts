@@ -92,8 +92,8 @@ export const PARTS = {
 
 export type PartName = keyof typeof PARTS;
 export const PART_NAMES = Object.keys(PARTS) as readonly PartName[];
-/** The parts that still run after repeated crashes of the daemon, because an operator must learn of those. */
-export const ESSENTIAL_PARTS: readonly PartName[] = ['alerts', 'notifications'];
+/** The parts that still run after repeated crashes of the daemon, because an operator must learn of those and repair cluster.xml. */
+export const ESSENTIAL_PARTS: readonly PartName[] = ['alerts', 'notifications', 'host'];
 export type CallsOf<Name extends PartName> = (typeof PARTS)[Name]['calls'][number];
 /** `reporter` is the process of the parts. It is blamed for a fault that no part has caused. */
 export type Culprit = PartName | 'reporter';

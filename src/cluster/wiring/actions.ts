@@ -122,7 +122,7 @@ export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordin
           moves.map(({ service, to }) => deviceObstacles({ ...parts, rpc: () => rpc }, [service], [to])),
         )
       ).flat(),
-    diskConflicts: parts.disks.conflictsOf,
+    diskConflicts: (...args) => parts.disks.conflictsOf(...args),
     async hasEditedFile() {
       const { configuration: file } = await configManager.localConfig.reread();
       return file !== undefined && file.digest !== configManager.digest;

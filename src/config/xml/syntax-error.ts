@@ -1,6 +1,6 @@
 /** Presents an error of the XML parser with the line and a caret. */
 import { oneLine } from '#src/base/safe-text.ts';
-import { MASK } from '#src/base/secrets/secret-parts.ts';
+import { isSecretName, MASK } from '#src/base/secrets/secret-parts.ts';
 import type { XmlElement } from './element.ts';
 import { oddCharacter } from './odd-characters.ts';
 
@@ -51,7 +51,14 @@ export function describeSyntaxError(
  * only up to the error, and without values, comments and text.
  */
 function excerptAt(text: string, index: number): readonly string[] {
-  const masked = text.slice(0, index).replace(TOKEN, (token, name?: string) => name ?? mask(token));
+  let followsSecret = false;
+  const masked = text.slice(0, index).replace(TOKEN, (token, name?: string) => {
+    // What looks like an attribute after a password may be the rest of that password.
+    if (name?.startsWith('<')) followsSecret = false;
+    if (name === undefined || followsSecret) return mask(token);
+    followsSecret = isSecretName(name);
+    return name;
+  });
   const start = Math.max(masked.lastIndexOf('\n'), masked.lastIndexOf('\r')) + 1;
   const line = oneLine(masked.slice(start)).trimStart();
   const before = line.length > LONGEST_EXCERPT ? `...${line.slice(-LONGEST_EXCERPT)}` : line;

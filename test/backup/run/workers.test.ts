@@ -1,6 +1,8 @@
 /** Workers that hang or exit, simulated by shell scripts. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { runAfterCommand } from '#src/admin/backup/after-command.ts';
@@ -54,11 +56,16 @@ test('a killed worker costs one backup', async () => {
 });
 
 test('a worker that makes progress can take an hour', async () => {
-  const script = `i=0; while [ $i -lt 720 ] && read line; do i=$((i + 1)); echo '{"type":"progress"}'; done
+  const directory = mkdtempSync(`${tmpdir()}/picket-worker-`);
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const script = `cd ${directory}; mkfifo ticks; exec 3<>ticks; i=0
+    while [ $i -lt 720 ]; do i=$((i + 1)); echo '{"type":"progress"}'; read line <&3; done
     echo '{"type":"result","value":"saved"}'; ${HUNG}`;
-  expect(await start(script).call('save', { guest: 'web' }, { progress: () => clock.advance(TICK_MS) })).toBe(
-    'saved',
-  );
+  function progress() {
+    clock.advance(TICK_MS);
+    appendFileSync(`${directory}/ticks`, '\n');
+  }
+  expect(await start(script).call('save', { guest: 'web' }, { progress })).toBe('saved');
 });
 
 test("the writes of a worker's programs are activity, and waiting is not", async () => {
