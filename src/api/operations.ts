@@ -595,7 +595,7 @@ const TABLE = {
     summary: 'Send a test alert from every member to the targets',
     description: 'A failed delivery also returns status 200; see `problem`.',
     request: notifyTestFields,
-    reply: json('NotifyTestResult'),
+    reply: json('notifyTestResult'),
     timeout: () => 80_000,
   }),
   doctor: {

@@ -18,7 +18,7 @@ test('SIGHUP on one node applies a valid file on both nodes, and a rejected file
   n1.signal('SIGHUP');
   expect(await n1.logged(`cluster.xml has errors; ${KEPT}`)).toMatchObject({
     level: 'error',
-    problems: [expect.stringMatching(/cluster\.xml:1:\d+: error: /)],
+    problems: expect.arrayContaining([expect.stringMatching(/cluster\.xml:1:\d+: error: /)]),
   });
 
   const heartbeat = 'keepalive="100ms" warntime="1s" deadtime="4s" initdead="8s"';

@@ -129,8 +129,8 @@ export const DoctorResult = object({
   ports: optional(PortReport),
 });
 
-export type NotifyTestResult = Infer<typeof NotifyTestResult>;
-export const NotifyTestResult = object({
+export type NotifyTestResult = Infer<typeof notifyTestResult>;
+export const notifyTestResult = object({
   nodes: list(
     object({
       ...nodeReport('Why the node sent nothing; otherwise empty'),
