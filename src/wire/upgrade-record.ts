@@ -100,7 +100,7 @@ function partsIn(of: string): StoredService['whyParts'] {
 function causeIn(text: string): Cause | undefined {
   const summary = withoutCommands(text.replace(/; (?:to be started|frozen: .*|maintenance: .*)$/, ''));
   if (summary === 'not started yet') return { initial: true };
-  const command = /^operator: (.*)/.exec(summary)?.[1];
+  const command = /^operator: ([^;]*)$/.exec(summary)?.[1];
   if (command !== undefined) return { command };
   return summary === text ? undefined : { summary };
 }
