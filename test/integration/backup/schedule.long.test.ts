@@ -7,7 +7,7 @@ import { assembleGuest, domainXml, guestDisk } from '#test/lab/guest/guest.ts';
 import { addDisk } from '#test/lab/libvirt.ts';
 import { initCluster, installLibvirtAndSsh, wireHosts } from '#test/lab/pair/namespace-hosts.ts';
 import { createSystemdHosts, type SystemdHosts } from '#test/lab/systemd-hosts.ts';
-import { ifThorough } from '#test/runner/full-length.ts';
+import { ifThorough, thorough } from '#test/runner/full-length.ts';
 import { missing } from './hosts.ts';
 
 const GUESTS = ['db', 'web'];
@@ -179,10 +179,14 @@ always(
       Array(2).fill('/etc/picket/backup.env.migrated'),
     );
     await expect.poll(warnings, POLL).toEqual([]);
+    // The next two tests continue with this schedule.
+    if (thorough) return;
+    await edit('s/ backup="no"//');
+    await removeSchedule();
   },
 );
 
-always('the schedule can be changed while the peer is unreachable, and the peer adopts it', async () => {
+labTest('the schedule can be changed while the peer is unreachable, and the peer adopts it', async () => {
   await shell('n1', 'picket migrate vm:web n1');
   await hosts.lab.pullCords('n2');
   await hosts.statusWhen('n1', 'the loss of n2', ({ nodes }) => nodes[1]?.standing === 'lost');
@@ -201,7 +205,7 @@ always('the schedule can be changed while the peer is unreachable, and the peer 
   expect(await runs('n2')).toHaveLength(4);
 });
 
-always('the schedule can be changed while a host is being replaced, and runs on the new one', async () => {
+labTest('the schedule can be changed while a host is being replaced, and runs on the new one', async () => {
   await shell('n1', 'rm /etc/picket/restic-password');
   await shell(
     'n2',
