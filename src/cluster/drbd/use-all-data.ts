@@ -258,13 +258,12 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
         `the copies on ${request.node} can be chosen only there; run the command on ${request.node}`,
       );
     // DRBD or the witness may not have detected yet that the operator has unplugged the peer.
-    if (request.confirmDown === true) {
-      await settle(() => unmanagedPeer() === undefined);
-      if (awaitsVote()) await settle(() => needsWaiver() || (mayContinue() && areDevicesUp()));
-    }
+    if (request.confirmDown === true) await settle(() => unmanagedPeer() === undefined);
     const running = unmanagedPeer();
     if (running !== undefined)
       return result('FAIL', `${whyRunning(running)}, so that host is running; see picket status`);
+    if (request.confirmDown === true && awaitsVote())
+      await settle(() => needsWaiver() || (mayContinue() && areDevicesUp()));
     const peer = copyHolder(uncompared());
     if (peer !== undefined && request.confirmDown !== true && uncompared().length > 0)
       return decideAgainstMember(request, peer);
