@@ -72,7 +72,8 @@ test('a running drill does not use the part', async () => {
   await asked(world, world.host(1).daemon?.reboots.drill({ node: 'node2' }));
   const calls = breakReporter(world, 1, 'hangs');
   await world.until('node2 is back', () => world.host(2).losses > 0 && isWhole(world));
-  expect(calls).not.toHaveBeenCalled();
+  // Only the periodic host check asks the reporter.
+  expect(calls.mock.calls.filter(([part]) => part !== 'host')).toEqual([]);
 });
 
 test('a plan is discarded if the view ends during the wait', async () => {
