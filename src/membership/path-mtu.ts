@@ -4,8 +4,9 @@
  * echoes show whether they arrived.
  */
 import type { Heartbeat } from '#src/wire/types.ts';
+import { sameIncarnation } from './epoch.ts';
 import type { PeerView } from './peer-view.ts';
-import type { NodeId } from './types.ts';
+import type { Incarnation, NodeId } from './types.ts';
 
 export interface PathMtu {
   /** The size in bytes of the padded packet to send now, if any. Call it every keepalive. */
@@ -31,6 +32,8 @@ interface Path {
   full: number;
   /** The padded heartbeat whose result is pending. */
   probe: { readonly sequence: number; readonly bytes: number } | undefined;
+  /** The peer's daemon that was last heard on this path. */
+  daemon?: Incarnation;
   /** Consecutive lost probes of the current size. */
   misses: number;
   wide: boolean;
@@ -114,8 +117,13 @@ export function createPathMtu(
     heard(heartbeat, link) {
       const path = learn(heartbeat, link);
       const echo = heartbeat.echoes.find(isOwn);
-      const probe = path?.probe;
-      if (path === undefined || probe === undefined || echo === undefined) return false;
+      if (path === undefined || echo === undefined) return false;
+      // A new daemon may have missed the probe. It records none until it has accepted this node, which `up` indicates.
+      if (!sameIncarnation(path.daemon, heartbeat.incarnation) || echo.up === undefined)
+        path.probe = undefined;
+      path.daemon = heartbeat.incarnation;
+      const { probe } = path;
+      if (probe === undefined) return false;
       // The result is known only after the peer has received the padded heartbeat or a later one.
       if (echo.sequence < probe.sequence) return false;
       path.probe = undefined;

@@ -5,7 +5,7 @@ import { heartbeat, incarnation } from './support/samples.ts';
 
 /** Node 1 measures the path to node 2. `loses` selects the packets that are lost by chance. */
 function measured(own: number, theirs: number | undefined) {
-  const way = { lets: 65_535, loses: (_probe: number): boolean => false };
+  const way = { lets: 65_535, loses: (_probe: number): boolean => false, isAccepted: true };
   const paths = createPathMtu(
     () => [own],
     (echo) => echo.node === 1,
@@ -25,7 +25,9 @@ function measured(own: number, theirs: number | undefined) {
         if (bytes <= way.lets && !way.loses(probes)) padded = sequence;
       }
       sequence++;
-      const echoes = [{ node: 1, incarnation: incarnation(1), sequence, padded }];
+      const echoes = [
+        { node: 1, incarnation: incarnation(1), sequence, ...(way.isAccepted && { up: true, padded }) },
+      ];
       const more = theirs === undefined ? {} : { mtus: [theirs] };
       if (paths.heard(heartbeat({ sender: 2, echoes, ...more }), 0)) suspected.push(sequence);
     }
@@ -60,6 +62,13 @@ test('random packet loss is not mistaken for a smaller MTU', () => {
     expect(paths.short(2, 0)).toBeUndefined();
   }
   expect(suspected).toEqual([]);
+});
+
+test('a daemon that has not accepted this node yet proves nothing about the MTU', () => {
+  const { way, paths, pass, suspected } = measured(1_500, 1_500);
+  way.isAccepted = false;
+  pass(40);
+  expect([paths.short(2, 0), suspected]).toEqual([undefined, []]);
 });
 
 test('a peer of an older version is not measured, and is sent whole frames', () => {

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { createPathMtu } from '#src/membership/path-mtu.ts';
 import type { LinkView } from '#src/membership/peer-view.ts';
 import { isStranded, leavesNarrowLink, routesTo } from '#src/membership/routes.ts';
+import { heartbeat, incarnation } from './support/samples.ts';
 
 const LINKS = [0, 1].map((link) => ({
   name: `link${link}`,
@@ -34,7 +35,8 @@ test('a session leaves a narrow link only once, because it may have to return to
   );
   for (let sequence = 1; sequence <= 7; sequence++) {
     paths.sent(2, 0, sequence, 1_500);
-    paths.heard({ sender: 2, mtus: [1_500], echoes: [{ sequence }] } as never, 0);
+    const echoes = [{ node: 1, incarnation: incarnation(1), sequence, up: true }];
+    paths.heard(heartbeat({ sender: 2, mtus: [1_500], echoes }), 0);
   }
   const leaves = () => leavesNarrowLink(2, 0, [fine, fine], paths, TIMING.warntime);
   expect([leaves(), leaves()]).toEqual([true, false]);

@@ -25,6 +25,20 @@ test.each([0, 1])('link %i is cut and stays cut: commands work, nothing is fence
   expect(statusOf(world, 1).nodes[1]?.links[link]?.up).toBe(false);
 });
 
+test('a daemon that is killed every second causes no MTU fault', async () => {
+  const world = await runningCluster({ nodes: 2, services, domains });
+  // The simulated hosts measure the path MTU only once a link has one.
+  world.network.setMtu(0, 1_500);
+  await world.run(10_000);
+  for (let kill = 0; kill < 20; kill++) {
+    world.host(2).killDaemon(900);
+    await world.run(1_000);
+  }
+  await world.run(60_000);
+  const messages = [1, 2].flatMap((node) => eventsOf(world, node).map(({ message }) => message));
+  expect(messages.filter((message) => message.includes('MTU'))).toEqual([]);
+});
+
 const THREE = { nodes: 3, services: [{ name: 'a' }] };
 
 test('all nodes report a node that loses one link, and its recovery', async () => {
