@@ -203,6 +203,26 @@ describe('a pair with a witness and a third host', () => {
     await untilOn(world, 2);
   });
 
+  test.each([
+    [600, 'picket drbd use-data --all node2 --confirm-down'],
+    [60_000, 'picket confirm-down node3'],
+  ])('needs one command if a voter drops out %i ms after the third host: %s', async (ms, command) => {
+    const world = await started(initial(3, { drbd: true }));
+    pullCords(world, 3);
+    await world.run(ms);
+    world.apply({ kind: 'disk', node: 2, mode: 'read-only' });
+    await world.run(19_000);
+    world.apply({ kind: 'device', node: 1, mode: 'drops-on', ms: 3_600_000 });
+    world.apply({ kind: 'power-off', node: 1 });
+    await world.run(40_000);
+    world.apply({ kind: 'disk', node: 2, mode: 'ok' });
+    await world.run(90_000);
+    expect(statusOf(world, 2).conditions?.flatMap(({ steps }) => steps.map(commandLine))).toContain(command);
+    world.apply({ kind: 'follow-advice', node: 2, command });
+    await untilOn(world, 2);
+    expect(world.host(2).losses).toBe(0);
+  });
+
   test('does not fence a voter that has left after an outage of a required witness', async () => {
     const world = await started(THREE.replace('<witness ', '<witness optional="no" '));
     for (const node of [3, 2]) {
