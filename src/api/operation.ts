@@ -10,8 +10,6 @@ type Access = 'everyone' | 'operators';
 interface Declaration<Request, Args extends readonly unknown[], Result, Seen, A extends Access> {
   readonly route: `${'GET' | 'POST'} /${string}`;
   readonly access: A;
-  readonly summary: string;
-  readonly description?: string;
   /** The call in cluster/base/calls.ts with which the handler forwards its argument to the coordinator. */
   readonly forward?: string;
   /** The fields of a POST that belong in the query instead of the body. */

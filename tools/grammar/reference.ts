@@ -26,6 +26,7 @@ import {
   SERVICE,
 } from '#src/config/grammar/services.ts';
 import { WATCHDOG } from '#src/config/grammar/watchdog.ts';
+import { DESCRIPTIONS, type Description } from './descriptions.ts';
 
 type Tabled = Pick<ElementRule, 'attributes' | 'ignored' | 'open'>;
 
@@ -66,16 +67,24 @@ export function withTables(text: string): string {
   return text.replace(PLACE, (_all, begin: string, name: string, end: string) => {
     const rule = TABLES[name];
     if (rule === undefined) throw new Error(`unknown table "${name}"`);
-    return `${begin}${table(rule)}${end}`;
+    return `${begin}${table(name, rule)}${end}`;
   });
 }
 
 /** Names of all tables that a reference must have. */
 export const TABLE_NAMES: readonly string[] = Object.keys(TABLES);
 
-function table({ attributes, ignored, open }: Tabled): string {
+function table(element: string, { attributes, ignored, open }: Tabled): string {
   const all = Object.entries(attributes);
-  const rows = all.filter(([, rule]) => rule.ignored === undefined).map(([name, rule]) => row(name, rule));
+  const used = all.filter(([, rule]) => rule.ignored === undefined);
+  const texts = DESCRIPTIONS[element] ?? {};
+  const stale = Object.keys(texts).find((name) => !used.some(([other]) => other === name));
+  if (stale !== undefined) throw new Error(`remove ${element}.${stale} from tools/grammar/descriptions.ts`);
+  const rows = used.map(([name, rule]) => {
+    const text = texts[name];
+    if (text === undefined) throw new Error(`describe ${element}.${name} in tools/grammar/descriptions.ts`);
+    return row(name, rule, text);
+  });
   if (open) rows.push('| any other | | | Passed to the agent unchanged. |');
   const head = ['| Attribute | Value | Default | Description |', '| --- | --- | --- | --- |'];
   const idle = reasons([
@@ -95,7 +104,7 @@ function reasons(all: readonly (readonly [name: string, reason: string])[]): rea
   });
 }
 
-function row(name: string, { value, required, shown, doc }: AttributeRule): string {
+function row(name: string, { value, required }: AttributeRule, [doc, shown]: Description): string {
   const fallback = required ? 'required' : shown === undefined ? '' : isWord(shown) ? `\`${shown}\`` : shown;
   return `| \`${name}\` | ${describe(value)} | ${fallback} | ${doc.replaceAll('|', '\\|')} |`;
 }

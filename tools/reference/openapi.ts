@@ -19,6 +19,7 @@ import * as shared from '#src/api/types/shared-status.ts';
 import * as status from '#src/api/types/status.ts';
 import { Step } from '#src/api/types/step.ts';
 import { VERSION } from '#src/wire/version.ts';
+import { textsOf } from './route-descriptions.ts';
 
 /** An exported schema whose name starts with a capital letter becomes a named component. */
 export const COMPONENTS = Object.fromEntries(
@@ -51,7 +52,8 @@ function field(schema: v.GenericSchema): JsonSchema {
   return fallback === undefined || fallback === '' ? rest : { ...rest, default: fallback };
 }
 
-function describe({ method, access, summary, description, forward, fields, reply }: Operation): object {
+function describe({ route, method, access, forward, fields, reply }: Operation): object {
+  const [summary, description] = textsOf(route);
   const parameters = (['path', 'query'] as const).flatMap((place) =>
     Object.entries(fields[place]).map(([name, one]) => {
       const { description, ...schema } = field(one);

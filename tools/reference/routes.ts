@@ -4,14 +4,15 @@ import { ROUTES } from '#src/api/operations.ts';
 import { responseSchema } from '#src/api/types/responses.ts';
 import { code, table } from './markdown.ts';
 import { COMPONENTS, isRequired } from './openapi.ts';
+import { textsOf } from './route-descriptions.ts';
 
 export function routeTable(): string {
-  const rows = ROUTES.map(({ route, access, summary, fields, reply }) => {
+  const rows = ROUTES.map(({ route, access, fields, reply }) => {
     const query = Object.keys(fields.query).map((name) => `${name}=`);
     return [
       `\`${route}${query.length === 0 ? '' : `?${query.join('&')}`}\``,
       access === 'everyone' ? 'all' : 'operators',
-      summary,
+      textsOf(route)[0],
       bodyText(fields),
       reply.type ?? schemaText(responseSchema(reply)),
     ];

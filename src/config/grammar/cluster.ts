@@ -12,11 +12,8 @@ const OPENAIS = 'it applied only to openais';
 
 export const CLUSTER = element(
   {
-    name: must(NAME, 'The cluster name. It is also used to derive the cluster keys.'),
-    config_version: must(
-      integer(1, 2 ** 32 - 1),
-      'The version of this file. `picket config edit` and `picket config apply` increase it.',
-    ),
+    name: must(NAME),
+    config_version: must(integer(1, 2 ** 32 - 1)),
     ...ignoring({ alias: 'Picket uses only the cluster name' }),
   },
   {

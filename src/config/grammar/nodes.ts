@@ -34,19 +34,13 @@ const ACTION: ValueRule = {
 };
 
 export const ADDRESS = element({
-  link: may(TEXT, 'The name of a `<link>` in `<heartbeat>`.', 'the only link'),
-  ip: must(
-    TEXT,
-    'An IPv4 or IPv6 address. Host names are not resolved, because DNS may fail together with a node.',
-  ),
-  port: may(integer(1, 65_535), 'The UDP and TCP port at this address.', '`udpport` of `<heartbeat>`'),
+  link: may(TEXT),
+  ip: must(TEXT),
+  port: may(integer(1, 65_535)),
 });
 
 export const ALTNAME = element({
-  name: must(
-    TEXT,
-    "The node's address on cman's second ring. It defines a second link named `altname` if no `<link>` is declared and every node has an `<altname>` with an IP address.",
-  ),
+  name: must(TEXT),
   ...ignoring({
     port: 'set udpport on <heartbeat> instead',
     mcast: 'heartbeats are sent to each node by unicast',
@@ -56,18 +50,10 @@ export const ALTNAME = element({
 
 export const DEVICE = element(
   {
-    name: must(LABEL, 'The name of a `<fencedevice>`.'),
-    action: may(
-      ACTION,
-      'The fence action. `reboot` powers the node off, verifies that it is off, and powers it on again.',
-      'inherited from the fencedevice, otherwise `reboot`',
-    ),
-    option: may(ACTION, 'The legacy name for `action`.'),
-    timeout: may(
-      time(SECOND, HOUR),
-      'The timeout for one call to the agent.',
-      'inherited from the fencedevice',
-    ),
+    name: must(LABEL),
+    action: may(ACTION),
+    option: may(ACTION),
+    timeout: may(time(SECOND, HOUR)),
   },
   { open: true },
 );
@@ -77,24 +63,17 @@ const UNFENCE_ACTION: ValueRule = { kind: 'choice', choices: ['on'], formerly: [
 /** A device in `<unfence>`. It differs from a device in `<method>` only in its action. */
 export const UNFENCE_DEVICE = element(
   {
-    name: must(LABEL, 'The name of a `<fencedevice>`.'),
-    action: may(UNFENCE_ACTION, 'Always `on`, regardless of the action of the fencedevice.', '`on`'),
-    option: may(UNFENCE_ACTION, 'The legacy name for `action`.'),
-    timeout: may(
-      time(SECOND, HOUR),
-      'The timeout for one call to the agent.',
-      'inherited from the fencedevice',
-    ),
+    name: must(LABEL),
+    action: may(UNFENCE_ACTION),
+    option: may(UNFENCE_ACTION),
+    timeout: may(time(SECOND, HOUR)),
   },
   { open: true },
 );
 
 export const METHOD = element(
   {
-    name: must(
-      LABEL,
-      "A name that is unique among the node's methods. The method `self` has no device: the node is confirmed off once its own `<watchdog>` must have reset it.",
-    ),
+    name: must(LABEL),
   },
   { children: { device: stands('any', DEVICE) } },
 );
@@ -105,17 +84,11 @@ export const UNFENCE = element({}, { children: { device: stands('any', UNFENCE_D
 
 export const CLUSTERNODE = element(
   {
-    name: must(
-      NAME,
-      'The host name, as printed by `uname -n` on the node. Node names are case-insensitive everywhere.',
-    ),
-    nodeid: must(integer(1, 255), 'A unique node ID. Never reuse it for another host.'),
-    votes: may(integer(0, 255), "The node's quorum votes.", '1'),
-    address: may(TEXT, "The node's IP address, if there is only one link."),
-    ignore_hardware: may(
-      TEXT,
-      'The RAID arrays, bond members and BMC sensors whose [faults](monitoring.md#hardware-warnings) are not reported, separated by commas.',
-    ),
+    name: must(NAME),
+    nodeid: must(integer(1, 255)),
+    votes: may(integer(0, 255)),
+    address: may(TEXT),
+    ignore_hardware: may(TEXT),
     ...ignoring({ weight: 'it applied only to the lock manager' }),
   },
   {
@@ -135,14 +108,11 @@ export const CLUSTERNODES = element({}, { children: { clusternode: stands('some'
 
 export const FENCEDEVICE = element(
   {
-    name: must(LABEL, 'The name that `<device>` uses to refer to this device.'),
-    agent: must(
-      TEXT,
-      'The fence agent: the built-in `fence_ipmi` or `fence_redfish_builtin`, a fence-agents program such as `fence_apc`, or an absolute path.',
-    ),
-    action: may(ACTION, 'The default action for each `<device>` that refers to this device.', '`reboot`'),
-    option: may(ACTION, 'The legacy name for `action`.'),
-    timeout: may(time(SECOND, HOUR), 'The timeout for one call to the agent.', '60s'),
+    name: must(LABEL),
+    agent: must(TEXT),
+    action: may(ACTION),
+    option: may(ACTION),
+    timeout: may(time(SECOND, HOUR)),
   },
   { open: true },
 );
@@ -150,29 +120,13 @@ export const FENCEDEVICE = element(
 export const FENCEDEVICES = element({}, { children: { fencedevice: stands('any', FENCEDEVICE) } });
 
 export const FENCE_DAEMON = element({
-  post_fail_delay: may(either(choice('-1'), time(0, HOUR)), 'The delay before a lost node is fenced.', '0s'),
-  post_join_delay: may(
-    either(choice('-1'), time(0, HOUR)),
-    'The additional delay after `initdead` before fencing a node that has not been seen since the cluster started. With `0s`, a node that has power is given 6 minutes after the other nodes have booted.',
-    '0s',
-  ),
-  fence_delay: may(
-    either(choice('auto'), time(0, 600 * SECOND)),
-    'How long the node with the lower fencing priority waits in a two-node fence race. With `auto`, Picket calculates the delay.',
-    'auto',
-  ),
-  fence_check_interval: may(
-    time(10 * SECOND, 24 * HOUR),
-    'The interval between `status` checks of the fence devices.',
-    '45s',
-  ),
-  fence_loop_limit: may(
-    integer(0, 50),
-    'Exclude a returning node if it and a member have fenced each other more than this many times within an hour. 0 disables the limit.',
-    '3',
-  ),
-  allow_none: may(FLAG, 'Allow nodes without a fence method.', 'no'),
-  clean_start: may(FLAG, 'Disable fencing at startup. This is the inverse of `startup_fencing`.', 'no'),
+  post_fail_delay: may(either(choice('-1'), time(0, HOUR))),
+  post_join_delay: may(either(choice('-1'), time(0, HOUR))),
+  fence_delay: may(either(choice('auto'), time(0, 600 * SECOND))),
+  fence_check_interval: may(time(10 * SECOND, 24 * HOUR)),
+  fence_loop_limit: may(integer(0, 50)),
+  allow_none: may(FLAG),
+  clean_start: may(FLAG),
   ...ignoring({
     override_path: 'use picket confirm-down NODE',
     override_time: 'use picket confirm-down NODE',

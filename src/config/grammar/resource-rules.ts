@@ -45,15 +45,14 @@ function makeRule(type: string, agent: Agent | undefined): ElementRule {
   const primary = primaryOf(type, agent);
   const free = agent === undefined || agent.primary !== undefined;
   const own = (agent?.attributes ?? []).map((spec) => [spec.name, ruleOf(spec)] as const);
-  const nameDoc = 'The name used in `ref`, commands and messages.';
   const other = agent === undefined ? NAMED_BY[type] : undefined;
   return element(
     {
       ...(type === 'vm' ? GUEST_INSIDE : {}),
       ...Object.fromEntries(own),
       ...(other === undefined
-        ? { [primary]: must(free ? LABEL : NAME, nameDoc) }
-        : { [primary]: may(LABEL, nameDoc), [other]: may(LABEL, nameDoc) }),
+        ? { [primary]: must(free ? LABEL : NAME) }
+        : { [primary]: may(LABEL), [other]: may(LABEL) }),
       ...META_ATTRIBUTES,
     },
     { open: agent === undefined || agent.openAttributes, except: ['ref'], holds: 'resources' },
@@ -71,14 +70,14 @@ export function guestRule(agent: Agent | undefined): ElementRule {
 
 /** The rule for an element that uses a resource defined elsewhere. */
 export const REFERENCE_RULE: ElementRule = element(
-  { ref: must(TEXT, 'The name of a definition in `<resources>`.'), ...META_ATTRIBUTES },
+  { ref: must(TEXT), ...META_ATTRIBUTES },
   { open: true, holds: 'resources' },
 );
 
 export function ruleOf(spec: AttributeSpec): AttributeRule {
   const required = spec.required && spec.default === undefined && spec.inherit === undefined;
   const value = valueRuleOf(spec);
-  return required ? must(value, spec.doc) : may(value, spec.doc, spec.default);
+  return required ? must(value) : may(value);
 }
 
 export function valueRuleOf(spec: AttributeSpec): ValueRule {

@@ -1,6 +1,7 @@
 /**
  * The building blocks of the cluster.xml grammar: one rule for each element and attribute. Validation, the schema and
- * the reference are all derived from these rules, so they cannot diverge.
+ * the reference are all derived from these rules, so they cannot diverge. The texts of the reference are in
+ * tools/grammar/descriptions.ts.
  */
 import type { DurationStyle } from '#src/base/duration.ts';
 import type { Millis } from '#src/base/ports.ts';
@@ -26,10 +27,6 @@ export type ValueRule =
 export interface AttributeRule {
   readonly value: ValueRule;
   readonly required: boolean;
-  /** The default, as a literal value or a description. Undefined if there is none. */
-  readonly shown: string | undefined;
-  /** The description in the reference. */
-  readonly doc: string;
   /** Why the attribute is ignored. Undefined if it has an effect. */
   readonly ignored: string | undefined;
 }
@@ -88,19 +85,19 @@ export function rgTime(min: Millis = 0, max: Millis = LONGEST_WAIT): ValueRule {
   return { kind: 'time', style: 'rgmanager', min, max };
 }
 
-/** An optional attribute. `shown` describes its default. */
-export function may(value: ValueRule, doc: string, shown?: string): AttributeRule {
-  return { value, required: false, shown, doc, ignored: undefined };
+/** An optional attribute. */
+export function may(value: ValueRule): AttributeRule {
+  return { value, required: false, ignored: undefined };
 }
 
-export function must(value: ValueRule, doc: string): AttributeRule {
-  return { value, required: true, shown: undefined, doc, ignored: undefined };
+export function must(value: ValueRule): AttributeRule {
+  return { value, required: true, ignored: undefined };
 }
 
 /** Attributes that have no effect, each with the reason. */
 export function ignoring(reasons: Readonly<Record<string, string>>): Readonly<Record<string, AttributeRule>> {
   return Object.fromEntries(
-    Object.entries(reasons).map(([name, ignored]) => [name, { ...may(TEXT, ''), ignored }]),
+    Object.entries(reasons).map(([name, ignored]) => [name, { ...may(TEXT), ignored }]),
   );
 }
 
