@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { clusterXml } from '#src/apps/cli/demo/cluster-xml.ts';
-import { generateKey } from '#src/config/key-file.ts';
+import { generateKey } from '#src/config/new-key.ts';
 import { createRandom } from '#src/host/random.ts';
 import { run } from '#test/lab/run.ts';
 import { options } from './lib/args.ts';

@@ -75,7 +75,6 @@ function guestAgent(): Agent {
   return {
     type: 'vm',
     aliases: [],
-    summary: 'a guest in memory',
     attributes: [],
     openAttributes: true,
     timing: {

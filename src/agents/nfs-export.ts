@@ -25,13 +25,11 @@ export function createNfsExport(): Agent {
     type: 'nfsexport',
     aliases: [],
     primary: 'name',
-    summary:
-      'An NFS export. Nest `nfsclient` resources in it to grant access. Starts the NFS server if necessary.',
     attributes: [
-      attribute('name', 'Name of the resource.', { required: true }),
+      attribute('name', { required: true }),
       EXPORT_PATH,
       EXPORT_FSID,
-      needless('device', 'only the path is used'),
+      needless('device'),
       NFS_LOCK,
     ],
     openAttributes: false,

@@ -32,19 +32,11 @@ const TIMING: AgentTiming = {
 };
 
 const ATTRIBUTES: readonly AttributeSpec[] = [
-  attribute(
-    'agent',
-    'Name of the agent, optionally with its provider, such as IPaddr2 or ocf:heartbeat:IPaddr2.',
-  ),
-  attribute('type', 'Alias for agent.'),
-  attribute('provider', 'Subdirectory of /usr/lib/ocf/resource.d that contains the agent.', {
-    default: 'heartbeat',
-  }),
-  attribute('class', 'Agent class. Only ocf is supported.', { default: 'ocf' }),
-  attribute(
-    'ocf_instance',
-    'The ID that the resource had in Pacemaker, so that the agent finds the same state files.',
-  ),
+  attribute('agent'),
+  attribute('type'),
+  attribute('provider', { default: 'heartbeat' }),
+  attribute('class', { default: 'ocf' }),
+  attribute('ocf_instance'),
 ];
 
 const NOT_INSTALLED = 5;
@@ -79,7 +71,6 @@ export function createOcfAgent(root: string = OCF_ROOT): Agent {
   return {
     type: 'ocf',
     aliases: [],
-    summary: 'Any OCF resource agent. Attributes not listed here are passed to the agent as OCF_RESKEY_name.',
     attributes: ATTRIBUTES,
     openAttributes: true,
     disks: ({ attributes }) => ocfDiskUses(attributes),

@@ -47,7 +47,6 @@ export function createProcessAgent(): Agent {
   return {
     type: 'process',
     aliases: [],
-    summary: 'Runs and supervises a program. No additional software is required.',
     attributes: PROCESS_ATTRIBUTES,
     openAttributes: false,
     timing: TIMING,
@@ -219,26 +218,11 @@ async function becomes(clock: Clock, within: Millis, holds: () => boolean): Prom
 }
 
 const PROCESS_ATTRIBUTES: readonly AttributeSpec[] = [
-  attribute('command', 'Command line for /bin/sh. The program must stay in the foreground.', {
-    required: true,
-  }),
-  attribute('cwd', 'Working directory for command and check.', { type: 'path' }),
-  attribute('env', 'Environment for command and check, as space-separated NAME=VALUE pairs.'),
-  attribute(
-    'check',
-    'Health check, as a command line for /bin/sh. Exit code 0 means healthy. A start waits until it succeeds.',
-  ),
-  attribute(
-    'log',
-    'File to append the output to. Defaults to process/SERVICE.NAME.log in the run directory.',
-    { type: 'path' },
-  ),
-  attribute('start_timeout', 'How long a start waits for check to succeed.', {
-    type: 'duration',
-    default: '20s',
-  }),
-  attribute('stop_timeout', 'Time between SIGTERM and SIGKILL during a stop.', {
-    type: 'duration',
-    default: '20s',
-  }),
+  attribute('command', { required: true }),
+  attribute('cwd', { type: 'path' }),
+  attribute('env'),
+  attribute('check'),
+  attribute('log', { type: 'path' }),
+  attribute('start_timeout', { type: 'duration', default: '20s' }),
+  attribute('stop_timeout', { type: 'duration', default: '20s' }),
 ];

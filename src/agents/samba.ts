@@ -10,8 +10,8 @@ const OWN_PROGRAM =
   'to run a second instance, use <process name="smb" command="exec smbd --foreground --no-process-group -s FILE"/>';
 
 const COMMON = [
-  attribute('name', 'Name of the resource.', { required: true }),
-  attribute('unit', 'Name of the systemd unit: smbd on Debian, smb on Red Hat.', { default: 'smbd.service' }),
+  attribute('name', { required: true }),
+  attribute('unit', { default: 'smbd.service' }),
   SERVICE_NAME,
 ];
 
@@ -20,24 +20,22 @@ export function createSambaAgents(): { readonly samba: Agent; readonly smb: Agen
   const samba: Agent = {
     ...unit,
     type: 'samba',
-    summary: "The Samba file server, with the distribution's configuration.",
     attributes: [
       ...COMMON,
-      attribute('config_file', `Must be ${CONFIG}.`, { default: CONFIG }),
+      attribute('config_file', { default: CONFIG }),
       refused(
         'smbd_options',
         'the unit has its own options',
         `set them in /etc/default/samba; ${OWN_PROGRAM}`,
       ),
       ignored('nmbd_options', 'nmbd is not started; add <systemd name="nmbd"/> to serve NetBIOS names'),
-      needless('shutdown_wait', "the unit's own stop timeout applies"),
+      needless('shutdown_wait'),
     ],
     review: reviewConfig,
   };
   const smb: Agent = {
     ...unit,
     type: 'smb',
-    summary: 'The RHEL 5 equivalent of samba. Several services can share it.',
     attributes: [...COMMON, ignored('workgroup', `set it in ${CONFIG}`)],
   };
   return { samba, smb };

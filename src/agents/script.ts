@@ -25,13 +25,9 @@ const TIMING: AgentTiming = {
 const NOT_INSTALLED = 5;
 
 const ATTRIBUTES: readonly AttributeSpec[] = [
-  attribute('name', 'Name of the resource.', { required: true }),
-  attribute('file', 'Path to the script, which is called with start, stop or status.', {
-    type: 'path',
-    required: true,
-    unique: true,
-  }),
-  needless('service_name', 'the script always receives the service name in OCF_RESKEY_service_name'),
+  attribute('name', { required: true }),
+  attribute('file', { type: 'path', required: true, unique: true }),
+  needless('service_name'),
 ];
 
 export function createScriptAgent(): Agent {
@@ -39,7 +35,6 @@ export function createScriptAgent(): Agent {
     type: 'script',
     aliases: [],
     primary: 'name',
-    summary: 'An LSB-style init script that accepts start, stop and status.',
     attributes: ATTRIBUTES,
     openAttributes: false,
     timing: TIMING,

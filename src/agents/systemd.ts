@@ -43,11 +43,8 @@ const QUERY_AFTER_FAILURE_MS: Millis = 2_000;
 const RECENT_MS: Millis = 30_000;
 
 const ATTRIBUTES: readonly AttributeSpec[] = [
-  attribute('name', 'Name of the resource. Also the unit name, unless `unit` is set.', { required: true }),
-  attribute('unit', 'Unit name, such as `nginx` or `backup.timer`. The default suffix is .service.', {
-    unique: true,
-    uniqueKey: fullName,
-  }),
+  attribute('name', { required: true }),
+  attribute('unit', { unique: true, uniqueKey: fullName }),
 ];
 
 export function createSystemdAgent(unitOf: (resource: Operation['resource']) => string = ownUnit): Agent {
@@ -55,7 +52,6 @@ export function createSystemdAgent(unitOf: (resource: Operation['resource']) => 
     type: 'systemd',
     aliases: [],
     primary: 'name',
-    summary: 'A systemd unit. Do not enable the unit, or every node will start it at boot.',
     attributes: ATTRIBUTES,
     openAttributes: false,
     timing: TIMING,

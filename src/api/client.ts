@@ -5,8 +5,9 @@
 import { type IncomingMessage, type RequestOptions, request } from 'node:http';
 import * as v from 'valibot';
 import type { Millis } from '#src/base/ports.ts';
+import { type Calls, implement } from './calls.ts';
 import { asControlError, ControlError, timeoutError } from './client-error.ts';
-import { type Calls, implement, type Operation } from './operation.ts';
+import type { Operation } from './operation.ts';
 import { OPERATIONS, type Operations } from './operations.ts';
 import type { Problem } from './problem.ts';
 import type { ClusterEvent } from './types/status.ts';

@@ -107,28 +107,13 @@ export function invoke(control: object, name: string, args: readonly unknown[]):
   return (part[method] as (...args: readonly unknown[]) => unknown)(...args);
 }
 
-/** Creates an object with a method for each of the operations. */
-export function implement(
-  operations: readonly NamedOperation[],
-  call: (name: string, args: unknown[]) => unknown,
-): object {
-  const methods: Record<string, unknown> = {};
-  for (const { name } of operations) {
-    const [group = '', nested] = name.split('.');
-    if (nested !== undefined) methods[group] ??= {};
-    const [part, method] = locate(methods, name);
-    part[method] = (...args: unknown[]) => call(name, args);
-  }
-  return methods;
-}
-
-function locate(root: object, name: string): [part: Record<string, unknown>, method: string] {
+export function locate(root: object, name: string): [part: Record<string, unknown>, method: string] {
   const [first = '', second] = name.split('.');
   const members = root as Record<string, Record<string, unknown>>;
   return second === undefined ? [members, first] : [members[first] ?? {}, second];
 }
 
-type One<T> = T extends readonly (infer Route)[] ? Route : T;
+export type One<T> = T extends readonly (infer Route)[] ? Route : T;
 
 /** The methods that implement the operations with the given access. */
 export type Handlers<T, A extends Access = Access> = {
@@ -138,11 +123,4 @@ export type Handlers<T, A extends Access = Access> = {
   >
     ? (...args: Args) => [Result] extends [undefined] ? void | Promise<void> : Promise<Result>
     : Handlers<T[K], A>;
-};
-
-/** The methods that call the operations. */
-export type Calls<T> = {
-  readonly [K in keyof T]: One<T[K]> extends Operation<infer Args, unknown, infer Seen>
-    ? (...args: Args) => Promise<Seen>
-    : Calls<T[K]>;
 };

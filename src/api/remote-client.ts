@@ -3,7 +3,7 @@ import type { ClusterEvent } from '#src/api/types/status.ts';
 import { createQueue } from '#src/base/queue.ts';
 import { mapTexts } from '#src/base/safe-text.ts';
 import { withoutOutput } from '#src/base/secrets/quoted-output.ts';
-import { implement } from './operation.ts';
+import { implement } from './calls.ts';
 import type { ReadControl } from './operations.ts';
 import { ProblemError, problem } from './problem.ts';
 import { type Asked, type Channel, FOR_EVERYONE, type Notification, type Query } from './remote-control.ts';

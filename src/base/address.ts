@@ -38,13 +38,3 @@ export function ipv4Bits(ip: string): string {
     .map((part) => Number(part).toString(2).padStart(8, '0'))
     .join('');
 }
-
-/** The 32 or 128 bits of a canonical address as text. */
-export function ipBits(ip: string): string {
-  if (!ip.includes(':')) return ipv4Bits(ip);
-  const [head = [], tail] = ip.split('::').map((half) => half.split(':').filter((group) => group !== ''));
-  const gap = tail === undefined ? 0 : 8 - head.length - tail.length;
-  return [...head, ...Array.from({ length: gap }, () => '0'), ...(tail ?? [])]
-    .map((group) => Number.parseInt(group, 16).toString(2).padStart(16, '0'))
-    .join('');
-}

@@ -11,14 +11,6 @@ export function duration(ms: Millis): string {
   return hours < 48 ? `${hours} h` : `${Math.floor(hours / 24)} d`;
 }
 
-/** The clocks of the nodes may differ slightly. */
-const SKEW: Millis = 60_000;
-
-/** `5 h ago`. A wrong clock must not make a time appear recent. */
-export function ageText(age: Millis): string {
-  return age < -SKEW ? `${duration(-age)} in the future` : `${duration(age)} ago`;
-}
-
 /** Formats elapsed time, with tenths of a second below 10 s: `0.4 s`, `12 s`. */
 export function took(ms: Millis): string {
   return ms < 10_000 ? `${(ms / 1000).toFixed(1)} s` : duration(ms);

@@ -2,7 +2,8 @@
 import { type Advice, advise, joined } from './advise.ts';
 import { by } from './format.ts';
 import { picket, startDaemon } from './picket.ts';
-import { APPLY_CHANGE, cancelReturns, correctFile, takeOver, toRun } from './remedies.ts';
+import { APPLY_CHANGE, toRun } from './remedies.ts';
+import { cancelReturns, correctFile, takeOver } from './reported-remedies.ts';
 import { run } from './step.ts';
 import type { Definition, Ending, Named } from './types.ts';
 import {

@@ -2,8 +2,6 @@
 import { took } from '#src/base/elapsed-time.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
-import { commonCpuRemedy, lacksFeatures, restartRemedy } from './cpu-text.ts';
-import { allowPort, type BlockedPort, cannotConnect } from './firewall.ts';
 import { firstOf, listed } from './format.ts';
 import { type NetworkFault, networkFault, repairNetwork, skipProbes } from './networks.ts';
 import { picket } from './picket.ts';
@@ -30,13 +28,6 @@ type DeadStorage = Named<'node' | 'resource' | 'cause'> & {
   readonly since: Millis;
   /** A node that was fenced when the fault began. */
   readonly failed?: string | undefined;
-};
-/** See RaidFault. */
-type RaidArray = Named<'node' | 'name' | 'cause'> & {
-  readonly state: 'failed' | 'replace' | 'rebuilding' | 'guest';
-  readonly hasFailedMember: boolean;
-  readonly percent: number | undefined;
-  readonly container: string | undefined;
 };
 type LockHeld = Named<'service' | 'resource' | 'node' | 'fenced' | 'error'> & {
   readonly hasLease: boolean;
@@ -485,21 +476,6 @@ export const WARNINGS = {
     area: 'links',
     render: blockedLink,
   },
-  'link.tcp-blocked': {
-    area: 'links',
-    render: (facts: BlockedPort & { firewall: string | undefined }) => ({
-      cause: cannotConnect(facts),
-      summary: `${cannotConnect(facts)}, which nodes need in order to join or rejoin the cluster`,
-      remedies: [allowPort({ ...facts, node: facts.to, protocol: 'tcp', source: 'any' })],
-    }),
-  },
-  'link.udp-rejected': {
-    area: 'links',
-    render: (facts: BlockedPort & { firewall: string | undefined }) => ({
-      summary: `a firewall rejects some heartbeats from ${facts.from} to ${facts.to} on ${facts.port}/udp, which can get a node fenced`,
-      remedies: [allowPort({ ...facts, node: facts.to, protocol: 'udp', source: 'any' })],
-    }),
-  },
   'witness.unreachable': {
     area: 'quorum',
     render: ({ address, ...use }: Named<'address'> & WitnessUse) => ({
@@ -688,33 +664,6 @@ export const WARNINGS = {
       ],
     }),
   },
-  'migration.unreachable': {
-    severity: 'warning',
-    area: 'guests',
-    title: ({ node }) => `Live migration from ${node} would fail`,
-    impact: ({ node }) => `${node} cannot be drained, and its shutdown would restart its guests`,
-    render: ({ fix }: Named<'node' | 'cause'> & { fix: Advice }) => ({ remedies: [fix] }),
-  },
-  'migration.unproven': {
-    severity: 'warning',
-    area: 'guests',
-    render: ({ service, target, cause }: Named<'node' | 'service' | 'target' | 'cause'>) => ({
-      summary: `the last migration of ${service} to ${target} failed: ${cause}`,
-      remedies: [advise`correct the cause, then run: ${picket('move', service, target)}`],
-    }),
-  },
-  'migration.cpu-differs': {
-    severity: 'warning',
-    area: 'guests',
-    title: ({ node }) => `A guest on ${node} cannot migrate live`,
-    impact: () => 'the guest can move to that node only with a restart, as in a failover',
-    render: (
-      facts: Named<'node' | 'target' | 'guest'> & Record<'guests' | 'features', readonly string[]>,
-    ) => ({
-      cause: `${lacksFeatures(facts.target, facts.features)}, which affects ${firstOf(facts.guests, 3)}`,
-      remedies: [commonCpuRemedy(facts.guest), restartRemedy(facts.guests[0] ?? '', facts.target)],
-    }),
-  },
   'network.down': {
     area: 'guests',
     title: ({ node }) => `A guest network is down on ${node}`,
@@ -854,61 +803,6 @@ export const WARNINGS = {
       summary: `${guest} on ${node}: ${cause}`,
     }),
   },
-  'clock.skew': {
-    area: 'clocks',
-    render({ node, own, ahead }: Named<'node' | 'own'> & { ahead: Millis }) {
-      // Either clock may be wrong, and enabling NTP on both nodes is harmless.
-      const steps = [own, node].map((on) => run(on, 'timedatectl', 'set-ntp', 'true'));
-      return {
-        summary: `the clock of ${node} is ${took(Math.abs(ahead))} ${ahead > 0 ? 'ahead of' : 'behind'} ${own}, so their timestamps differ in logs and status`,
-        remedies: [{ text: `enable NTP on ${own} and ${node}: timedatectl set-ntp true`, steps }],
-      };
-    },
-  },
-  'hardware.raid': {
-    severity: 'warning',
-    area: 'hardware',
-    title: ({ node }) => `${node} has a RAID fault`,
-    render(facts: RaidArray) {
-      const { node, name, cause, percent } = facts;
-      const progress = percent === 0 ? '; the rebuild has started' : `; the rebuild is ${percent}% complete`;
-      return {
-        cause: `${cause}${percent === undefined ? '' : progress}`,
-        remedies: repairArray(facts),
-        action: run(node, 'mdadm', '--detail', `/dev/${name}`),
-      };
-    },
-  },
-  'hardware.bond': {
-    severity: 'warning',
-    area: 'hardware',
-    title: ({ node }) => `${node} has a degraded network bond`,
-    render: ({ node, name }: Named<'node' | 'name' | 'cause'>) => ({
-      remedies: [
-        advise`check the cable and switch port of ${name}. If the interface is disabled, run on ${node}: ${run(node, 'ip', 'link', 'set', name, 'up')}`,
-        ignoreHardware(node, [name]),
-      ],
-      action: run(node, 'ip', 'link', 'show', name),
-    }),
-  },
-  'hardware.power': {
-    severity: 'warning',
-    area: 'hardware',
-    title: ({ node }) => `${node} has a power supply fault`,
-    render: sensorFault('check the power cords and their circuits, and replace any failed power supply'),
-  },
-  'hardware.fan': {
-    severity: 'warning',
-    area: 'hardware',
-    title: ({ node }) => `${node} has a fan fault`,
-    render: sensorFault('reseat or replace the fan'),
-  },
-  'hardware.temperature': {
-    severity: 'warning',
-    area: 'hardware',
-    title: ({ node }) => `${node} is overheating`,
-    render: sensorFault("check the room's cooling, and the server's airflow and fans"),
-  },
 } as const satisfies Record<string, Definition>;
 
 type WitnessUse = { isSuspended?: boolean; isSpare?: boolean };
@@ -922,42 +816,6 @@ function withoutWitness({ isSuspended, isSpare }: WitnessUse): string {
 
 export function causeOnly({ cause }: Named<'cause'>): Wording {
   return { summary: cause };
-}
-
-function repairArray({ node, name, state, hasFailedMember, container }: RaidArray): readonly Advice[] {
-  if (state === 'guest')
-    return [
-      advise`${name} is built on a volume that may be a guest's disk, and a repair from the host would corrupt that disk. If the array belongs to a guest, run on ${node}: ${whenRepaired('you have verified that the array belongs to a guest', run(node, 'mdadm', '--stop', `/dev/${name}`))}`,
-      ignoreHardware(node, [name]),
-    ];
-  if (state === 'rebuilding')
-    return [
-      advise`wait for the rebuild. To see its progress, run on ${node}: ${run(node, 'cat', '/proc/mdstat')}`,
-    ];
-  if (state === 'failed')
-    return [
-      advise`move the services off ${node} with: ${picket('standby', node)}. Then replace the failed disks, recreate ${name}, and restore its data`,
-    ];
-  const add = `replace the disk, partition it like the others, and run on ${node}: mdadm /dev/${container ?? name} --add /dev/NEW`;
-  // mdadm refuses to remove a disk from an array in a container.
-  const remove = run(node, 'mdadm', `/dev/${name}`, '--remove', 'failed');
-  return [
-    hasFailedMember && container === undefined
-      ? advise`run on ${node}: ${remove}. Then ${add}`
-      : advise`${add}`,
-    ignoreHardware(node, [name]),
-  ];
-}
-
-function sensorFault(repair: string) {
-  return ({ node, names }: Named<'node' | 'cause'> & { names: readonly string[] }): Wording => ({
-    remedies: [advise`${repair}`, ignoreHardware(node, names)],
-    action: run(node, 'ipmitool', 'sdr', 'elist'),
-  });
-}
-
-function ignoreHardware(node: string, names: readonly string[]): Advice {
-  return advise`if this is intended, add "${names.join(', ')}" to the ignore_hardware attribute of <clusternode name="${node}">, ${APPLY_CHANGE}`;
 }
 
 function restore(node: string): Advice {

@@ -11,8 +11,6 @@ export interface Agent {
   readonly type: string;
   /** Alternative type names in rgmanager configurations. */
   readonly aliases: readonly string[];
-  /** One-line summary for the reference. */
-  readonly summary: string;
   readonly attributes: readonly AttributeSpec[];
   /** True when attributes beyond `attributes` are passed on (ocf). */
   readonly openAttributes: boolean;
@@ -210,6 +208,7 @@ export interface MigrationProgress {
   readonly until?: Millis;
 }
 
+/** docs/agents.md has the meaning of each attribute. */
 export interface AttributeSpec {
   readonly name: string;
   readonly type: 'string' | 'integer' | 'duration' | 'boolean' | 'path';
@@ -219,7 +218,6 @@ export interface AttributeSpec {
   readonly unique: boolean;
   /** The value is never shown or logged. */
   readonly secret: boolean;
-  readonly doc: string;
   /**
    * Source of the value if the configuration omits it. `mountpoint` refers to that attribute of the parent resource,
    * and `service%nfslock` to that attribute of the nearest enclosing `service`. `required` is checked afterward.

@@ -3,14 +3,10 @@
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { ALERT, ALERT_FORMATS, ALERT_SEVERITIES } from './grammar/notify.ts';
 import type { AlertTarget, ClusterConfig, PingTarget } from './model.ts';
-import { readUrl, shownUrl } from './notify.ts';
+import { readUrl } from './notify.ts';
 import { type Attributes, readAttributes } from './reading/attributes.ts';
 import { expectNoChildren } from './reading/children.ts';
 import type { Problems } from './reading/problems.ts';
-
-export const SENDMAIL = '/usr/sbin/sendmail';
-export const INSTALL_SENDMAIL =
-  'install a mail server or relay that provides it, such as postfix or msmtp-mta, on every node';
 
 const TIMEOUT = 10_000;
 const REMIND = 24 * 3_600_000;
@@ -71,16 +67,6 @@ export function unusedName(kind: string, taken: ReadonlySet<string>): string {
   let name = kind;
   for (let number = 2; taken.has(name); number += 1) name = `${kind}${number}`;
   return name;
-}
-
-/** The address, program or URL of a target, without secrets. */
-export function shownDestination({ kind, target }: AlertTarget | PingTarget): string {
-  return kind === 'mail' || kind === 'program' ? target : shownUrl(target);
-}
-
-/** Describes a target for messages, without secrets. */
-export function targetName(target: AlertTarget | PingTarget): string {
-  return `${target.name} (${shownDestination(target)})`;
 }
 
 /** Parses a list of email addresses into the form of `AlertTarget.target`. */

@@ -32,7 +32,7 @@ export interface KeyProblem {
 /** The minimum key length in characters: 16 bytes in hex. */
 const SHORTEST = 32;
 const SIZE_LIMIT = 64 * 1024;
-const NEW_KEY_BYTES = 32;
+export const NEW_KEY_BYTES = 32;
 
 /**
  * Reads a key file with `ID KEY` lines, or a single line with only a key, whose ID is 1. `#` starts a comment. KEY is
@@ -82,11 +82,6 @@ export async function readKeyFile(
 /** The ID of a key that has no explicit ID. Many clusters use it, so it identifies no particular key. */
 export const COMMON_ID = 1;
 
-/** Returns a new key file with one random key, to be written with mode 0600. */
-export function generateKey(random: Random): string {
-  return formatKeys([randomKey(random, []) as Key]);
-}
-
 /**
  * Returns a 256-bit key, or undefined if all IDs are taken. The ID is also random, so that a node that cannot decrypt a
  * peer's datagrams can distinguish an unknown key from a different cluster name.
@@ -112,18 +107,6 @@ export function formatKeys(keys: readonly Key[]): string {
 function newKeyId(text: string): number | undefined {
   const id = /^(\d+) \w+ # new key of picket key rotate$/m.exec(text)?.[1];
   return id === undefined ? undefined : Number(id);
-}
-
-/** Appends a random key, which is accepted but not used for sending. Returns undefined if no ID is free. */
-export function addKey(text: string, keys: readonly Key[], random: Random): string | undefined {
-  const free = Array.from({ length: 256 }, (_, id) => id).find(
-    (id) => id > 0 && !keys.some((key) => key.id === id),
-  );
-  if (free === undefined) return undefined;
-  const key = Buffer.from(random.bytes(NEW_KEY_BYTES)).toString('hex');
-  // A line with only a key has ID 1. Make that explicit, because two such lines would be ambiguous.
-  const numbered = text.replace(/^([ \t]*)([\w+/=-]{32,})([ \t]*(?:#.*)?)$/gm, '$11 $2$3');
-  return `${numbered}${numbered.endsWith('\n') ? '' : '\n'}${free} ${key}\n`;
 }
 
 /** Exported for tests and tools that already have the text. `path` is used only in messages. */

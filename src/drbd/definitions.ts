@@ -147,25 +147,6 @@ export function valuesOf(
   return [...new Set(connections.map((options) => options.get(option) ?? fallback))];
 }
 
-/** The logical sector size that DRBD 9 is configured to use for its device, or 0. */
-export function blockSizeOf(definition: DrbdDefinition): number {
-  return Number(valuesOf(definition, 'disk/block-size', '0')[0]) || 0;
-}
-
-/** A hint to set the option for all resources, or to change it where this resource overrides it. */
-export function setOption(
-  {
-    own,
-    file,
-    template = '/etc/drbd.d/global_common.conf',
-  }: Pick<DrbdDefinition, 'own' | 'file' | 'template'>,
-  option: string,
-  line: string,
-): string {
-  const place = own.has(option) ? `in ${file}, set` : `in the "common" section of ${template}, set`;
-  return `${place} ${line} and run drbdadm adjust all`;
-}
-
 /** Returns the nodes that match the host's name (with or without the domain) or address. There should be one. */
 export function nodesMeant<Node extends { readonly name: string; readonly ips: readonly string[] }>(
   { names, ips }: DrbdHost,

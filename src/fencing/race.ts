@@ -167,20 +167,8 @@ function turnsOf(pace: Pace): { readonly second: Millis; readonly longer: Millis
   return { second, longer: Math.max(step, second) };
 }
 
-/** Returns the smallest safe `fence_delay` and the delay of `auto`, before any fence has been timed. */
-export function safeDelays(
-  race: Pick<Pace, 'skew' | 'asksPings'>,
-  powerWait: Millis = 0,
-): {
-  readonly least: Millis;
-  readonly auto: Millis;
-} {
-  const unseen = { ...race, offMs: Math.max(ASSUMED_OFF_MS, powerWait) };
-  return { least: race.skew + landsWithin(unseen), auto: stepOf(unseen) };
-}
-
 /** The time from the decision to fence until the power is off. */
-function landsWithin(pace: Pick<Pace, 'offMs' | 'asksPings'>): Millis {
+export function landsWithin(pace: Pick<Pace, 'offMs' | 'asksPings'>): Millis {
   return pace.offMs + isolationCheckMs(pace);
 }
 

@@ -78,7 +78,7 @@ async function attempt<T>(work: () => Promise<T>, action: string): Promise<T> {
   }
 }
 
-async function ignoringAbsent<T>(work: Promise<T>, action: string): Promise<T | undefined> {
+export async function ignoringAbsent<T>(work: Promise<T>, action: string): Promise<T | undefined> {
   try {
     return await work;
   } catch (error) {
@@ -219,26 +219,8 @@ async function readStream(path: string): Promise<Uint8Array> {
 }
 
 /** Standard input may be a socket, which has no path that can be opened. */
-function chunksOf(path: string): AsyncIterable<Buffer> {
+export function chunksOf(path: string): AsyncIterable<Buffer> {
   return path === '/dev/stdin' ? process.stdin : createReadStream(path);
-}
-
-export interface SequentialFile extends AsyncDisposable {
-  /** Returns no bytes at the end, and undefined if the file does not exist. */
-  next(): Promise<Uint8Array | undefined>;
-}
-
-/** Reads piece by piece, so that the caller can stop at its own limit. */
-export function openSequential(path: string): SequentialFile {
-  const chunks = chunksOf(path)[Symbol.asyncIterator]();
-  return {
-    next: () =>
-      ignoringAbsent(
-        chunks.next().then(({ value = new Uint8Array() }) => value),
-        `read ${path}`,
-      ),
-    [Symbol.asyncDispose]: async () => void (await chunks.return?.()),
-  };
 }
 
 function kindOf(found: Stats): string {

@@ -78,14 +78,6 @@ export function readNetwork(previous?: Network): Network {
   return { interfaceOf, routes, states };
 }
 
-/** Updates only the carrier states of a snapshot. Blocks like {@link readNetwork}. */
-export function withCurrentCarriers(network: Network): Network {
-  const states = [...network.states].map(
-    ([name, { mtu }]) => [name, { carrier: readCarrier(name), mtu }] as const,
-  );
-  return { ...network, states: new Map(states) };
-}
-
 /** Returns no interfaces if the query fails for lack of memory, file descriptors or permission. */
 function interfaces(): ReturnType<typeof networkInterfaces> {
   try {
@@ -143,7 +135,7 @@ function readBootId(file: string): string {
  * Whether an interface has carrier. For a bridge, only its uplink ports are considered, because a bridge has carrier as
  * long as any port does, and a guest's tap device always does.
  */
-function readCarrier(name: string): boolean | undefined {
+export function readCarrier(name: string): boolean | undefined {
   const own = readOwnCarrier(name);
   const portsDirectory = `/sys/class/net/${name}/brif`;
   if (own !== true || !existsSync(portsDirectory)) return own;

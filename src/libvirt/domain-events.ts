@@ -2,10 +2,10 @@
 import type { Cancel } from '#src/base/ports.ts';
 import { type DaemonPorts, SOCKETS } from './daemon-socket.ts';
 import { readDomain } from './requests.ts';
-import { openRpc, QEMU_PROGRAM, type Rpc } from './rpc.ts';
-import { createXdrReader, joined, text, word, type XdrReader } from './xdr.ts';
+import { openRpc, type Rpc } from './rpc.ts';
+import { createXdrReader, joined, word, type XdrReader } from './xdr.ts';
 
-interface EventKind<Event> {
+export interface EventKind<Event> {
   readonly register: (rpc: Rpc) => Promise<unknown>;
   readonly procedure: number;
   read(guest: string, reader: XdrReader): Event;
@@ -26,8 +26,7 @@ const SHUTDOWN_GUEST = 1;
 
 const REGISTER_CALLBACK = 316;
 /** The optional domain to filter by is absent. */
-const ALL_GUESTS = word(0);
-const REGISTER_MONITOR_EVENT = 4;
+export const ALL_GUESTS = word(0);
 /** virDomainEventType. */
 const EVENTS = [
   'Defined',
@@ -48,34 +47,6 @@ export const LIFECYCLE: EventKind<Readonly<Record<'guest' | 'what' | 'detail', s
   read(guest, reader) {
     const what = EVENTS[reader.word()] ?? '';
     return { guest, what, detail: what === 'Shutdown' && reader.word() === SHUTDOWN_GUEST ? BY_GUEST : '' };
-  },
-};
-
-/**
- * QEMU sends this event with every error policy, and a subscription taints no domain. libvirt 9.0 fails to encode its own
- * `io-error` event for a disk without a path, such as an unnamed NBD export.
- * `index` is that of the disk's `<source>`. It is empty if a filter hides the disk, as during a backup.
- */
-export const IO_ERRORS: EventKind<{
-  readonly guest: string;
-  readonly index: string;
-  readonly isPaused: boolean;
-}> = {
-  register: (rpc) =>
-    rpc.call(
-      REGISTER_MONITOR_EVENT,
-      joined(ALL_GUESTS, word(1), text('BLOCK_IO_ERROR'), word(0)),
-      QEMU_PROGRAM,
-    ),
-  procedure: 6,
-  read(guest, reader) {
-    // Skip the name and the time of the event.
-    reader.text();
-    reader.hyper();
-    reader.word();
-    const details = reader.optional() ?? '';
-    const index = /"node-name": ?"libvirt-(\d+)-/.exec(details)?.[1] ?? '';
-    return { guest, index, isPaused: /"action": ?"stop"/.test(details) };
   },
 };
 

@@ -1,6 +1,5 @@
 /** Finds the host interfaces to which a guest is connected (https://libvirt.org/formatdomain.html#network-interfaces). */
 import { find, memoized, readTree, type XmlNode } from '#src/base/xml/tree.ts';
-import type { Virsh } from './virsh.ts';
 
 export interface GuestInterface {
   /** The host's bridge or, for macvtap, its interface. */
@@ -43,20 +42,6 @@ export function interfaceOfNetwork(xml: string): string | undefined {
   return attributeOf(root, 'bridge', 'name') ?? (more.length === 0 ? only?.attributes['dev'] : undefined);
 }
 
-/** The networks whose carrier and traffic Picket cannot check: Open vSwitch, pools of interfaces, NAT and routing. */
-export async function unmonitoredNetworks(xml: string, virsh: Virsh): Promise<readonly string[]> {
-  const names = find(readTree(xml), 'devices', 'interface')
-    .filter(isOpenVswitch)
-    .flatMap((nic) => attributeOf(nic, 'source', 'network') ?? attributeOf(nic, 'source', 'bridge') ?? []);
-  for (const network of domainInterfaces(xml).networks) {
-    const answer = await virsh(['net-dumpxml', '--network', network]);
-    if (answer.kind !== 'done') continue;
-    const isRouted = /<forward [^>]*mode='(?:nat|route|open)'/.test(answer.stdout);
-    if (isRouted || interfaceOfNetwork(answer.stdout) === undefined) names.push(network);
-  }
-  return [...new Set(names)];
-}
-
 function interfaceOf(nic: XmlNode): readonly GuestInterface[] {
   const device = nic.attributes['type'] === 'direct' ? attributeOf(nic, 'source', 'dev') : undefined;
   if (device !== undefined) return [{ network: device }];
@@ -67,10 +52,10 @@ function interfaceOf(nic: XmlNode): readonly GuestInterface[] {
   return [name === undefined ? { network } : { network, port: { name, isRestricted } }];
 }
 
-function isOpenVswitch(node: XmlNode): boolean {
+export function isOpenVswitch(node: XmlNode): boolean {
   return attributeOf(node, 'virtualport', 'type') === 'openvswitch';
 }
 
-function attributeOf(node: XmlNode, child: string, name: string): string | undefined {
+export function attributeOf(node: XmlNode, child: string, name: string): string | undefined {
   return find(node, child)[0]?.attributes[name];
 }

@@ -55,17 +55,6 @@ export function virshAt(ports: VirshPorts, uri: string, timeout: Millis = QUERY_
     callVirsh({ ports }, uri, args, args[0] === 'define' ? DEFINE_MS : timeout, undefined, input);
 }
 
-/** Sends each distinct query only once, for a batch of guests. A failure is not repeated either. */
-export function memoizedVirsh(virsh: Virsh): Virsh {
-  const answers = new Map<string, Promise<Answer>>();
-  return (args, input) => {
-    const key = JSON.stringify([args, input]);
-    const answer = answers.get(key) ?? virsh(args, input);
-    answers.set(key, answer);
-    return answer;
-  };
-}
-
 /** See {@link Virsh} for `input`. Never rejects. */
 export async function callVirsh(
   { ports, cancel: own, started }: Caller,

@@ -1,6 +1,7 @@
 /** Checks that the users and groups of systemd units exist on this host. */
 import { advise } from '#src/conditions/advise.ts';
-import { type AskPorts, exitOf } from './ask-host.ts';
+import type { AskPorts } from './ask-host.ts';
+import { exitOf } from './ask-outcome.ts';
 import type { RequirementOf, UnmetRequirement } from './requirements.ts';
 
 const KINDS = {

@@ -1,6 +1,5 @@
 /** Queries this host by running small programs. Each has a timeout, and a hung one blocks nothing else. */
 import type { CommandOutcome, Commands, Millis } from '#src/base/ports.ts';
-import { type Distribution, OS_RELEASE, parseDistribution } from '#src/conditions/packages.ts';
 
 export interface AskPorts {
   readonly commands: Pick<Commands, 'run'>;
@@ -8,7 +7,7 @@ export interface AskPorts {
 
 /** Timeout for each program. A check that times out normally reports nothing. */
 export const ANSWER_WITHIN: Millis = 3_000;
-const AS_ROOT = '[ "$(id -u)" = 0 ] && exec "$@"';
+export const AS_ROOT = '[ "$(id -u)" = 0 ] && exec "$@"';
 const ENVIRONMENT = { PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C' };
 
 /** Returns the program's output, or undefined if it fails, hangs or is missing. Never rejects. */
@@ -32,16 +31,6 @@ export async function answerOf(
   return outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout : undefined;
 }
 
-/** Like `ask`, but also returns the outcome of a failed program. Undefined if the program did not finish. */
-export async function exitOf(
-  ports: AskPorts,
-  file: string,
-  args: readonly string[],
-): Promise<Extract<CommandOutcome, { kind: 'exited' }> | undefined> {
-  const outcome = await run(ports, file, args);
-  return outcome.kind === 'exited' ? outcome : undefined;
-}
-
 /** Like `ask`, but returns undefined unless run as root, because other users may get incomplete output. */
 export function askAsRoot(
   ports: AskPorts,
@@ -51,32 +40,7 @@ export function askAsRoot(
   return ask(ports, 'sh', ['-c', AS_ROOT, 'sh', file, ...args]);
 }
 
-/** Like `askAsRoot`, but also returns the outcome of a failed program. Undefined if the program did not finish. */
-export async function runAsRoot(
-  ports: AskPorts,
-  file: string,
-  args: readonly string[],
-): Promise<Extract<CommandOutcome, { kind: 'exited' }> | undefined> {
-  const outcome = await run(ports, 'sh', ['-c', AS_ROOT, 'sh', file, ...args]);
-  const isRefusal = outcome.kind === 'exited' && outcome.code === 1 && outcome.stderr === '';
-  return outcome.kind === 'exited' && !isRefusal ? outcome : undefined;
-}
-
-/** Like `ask`, but also returns the partial output of a program that failed or was killed. */
-export async function askForPartialOutput(
-  ports: AskPorts,
-  file: string,
-  args: readonly string[],
-): Promise<string> {
-  const outcome = await run(ports, file, args);
-  return outcome.kind === 'not-started' ? '' : outcome.stdout;
-}
-
-export async function askDistribution(ports: AskPorts): Promise<Distribution> {
-  return parseDistribution(await ask(ports, 'cat', [OS_RELEASE]));
-}
-
-function run({ commands }: AskPorts, file: string, args: readonly string[]): Promise<CommandOutcome> {
+export function run({ commands }: AskPorts, file: string, args: readonly string[]): Promise<CommandOutcome> {
   const series = [file, ...args].join(' ');
   return commands.run({ file, args, env: ENVIRONMENT, timeout: ANSWER_WITHIN, childless: true, series });
 }

@@ -1,7 +1,7 @@
 /** Collects the requirements that a cluster.xml places on one node, for its services and for the cluster itself. */
 import { placeOfNode } from '#src/config/addresses/conflicts.ts';
 import type { AgentRegistry } from '#src/config/agent.ts';
-import { SENDMAIL } from '#src/config/alerts.ts';
+import { SENDMAIL } from '#src/config/alert-targets.ts';
 import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
@@ -11,14 +11,8 @@ import { firstProgram } from './command-line.ts';
 import { drbdUse } from './drbd/use.ts';
 import { type LockspaceUse, lockspaceUses } from './lockspaces/use.ts';
 import { type PlaceOf, placeIn, resourcePlaces, WHOLE_FILE } from './places.ts';
-import {
-  belongsToHost,
-  broughtBy,
-  mayAddRoute,
-  mayProvideAnything,
-  networkOf,
-  resourcesBefore,
-} from './provided.ts';
+import { mayProvideAnything, resourcesBefore } from './provided.ts';
+import { belongsToHost, broughtBy, mayAddRoute, networkOf } from './provided-items.ts';
 import type { Requirement } from './requirements.ts';
 import { mountPointsOf, type ResourceWant, wantsOf } from './resource-requirements.ts';
 

@@ -9,7 +9,8 @@ import { startOrder } from '#src/config/resources/order.ts';
 import { type AskPorts, answerOf, ask } from './ask-host.ts';
 import { backingDisksHere } from './drbd/backing-disks.ts';
 import { sharedVolumes } from './lockspaces/volume-sizes.ts';
-import { isActive, ownUnit, propertiesOf, unitStates } from './unit-states.ts';
+import { isActive, unitStates } from './other-units.ts';
+import { ownUnit, propertiesOf } from './unit-states.ts';
 
 export interface InspectPorts extends AskPorts {
   readonly clock: Pick<Clock, 'wall'>;

@@ -3,7 +3,8 @@ import { isWithin, mountOf, parseMounts, unquoted } from '#src/agents/mapped/mou
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { POOL_RECORD } from '#src/libvirt/host-paths.ts';
 import { SHARED } from '#src/libvirt/image-locks.ts';
-import { type AskPorts, askForPartialOutput } from './ask-host.ts';
+import type { AskPorts } from './ask-host.ts';
+import { askForPartialOutput } from './ask-outcome.ts';
 
 export interface MissingMount {
   readonly point: string;

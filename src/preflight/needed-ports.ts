@@ -5,7 +5,7 @@ import { hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
 import type { NeededPort } from '#src/api/types/host-facts.ts';
 import { canonicalIp } from '#src/base/address.ts';
 import type { Drbd } from '#src/base/ports.ts';
-import { MIGRATION_PORTS } from '#src/conditions/firewall.ts';
+import { MIGRATION_PORTS } from '#src/conditions/blocked-ports.ts';
 import { isLoopback } from '#src/config/addresses/conflicts.ts';
 import { migrationAddresses } from '#src/config/addresses/migration.ts';
 import type { AgentRegistry } from '#src/config/agent.ts';

@@ -1,7 +1,7 @@
 /** Checks that this host has its own addresses, and is connected to the networks of the floating addresses. */
 import { parseInterfaces } from '#src/agents/interfaces.ts';
 import { ipOf } from '#src/agents/mapped/addresses.ts';
-import { ipBits } from '#src/base/address.ts';
+import { ipv4Bits } from '#src/base/address.ts';
 import { parseJson } from '#src/base/json.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { type AskPorts, ask } from './ask-host.ts';
@@ -65,4 +65,14 @@ function covers({ dst = '', scope }: Route, network: Network): boolean {
   const bits = ipBits(network.ip);
   const length = Number(dst.split('/')[1] ?? bits.length);
   return length <= Number(network.length ?? bits.length) && bits.startsWith(ipBits(ip).slice(0, length));
+}
+
+/** The 32 or 128 bits of a canonical address as text. */
+export function ipBits(ip: string): string {
+  if (!ip.includes(':')) return ipv4Bits(ip);
+  const [head = [], tail] = ip.split('::').map((half) => half.split(':').filter((group) => group !== ''));
+  const gap = tail === undefined ? 0 : 8 - head.length - tail.length;
+  return [...head, ...Array.from({ length: gap }, () => '0'), ...(tail ?? [])]
+    .map((group) => Number.parseInt(group, 16).toString(2).padStart(16, '0'))
+    .join('');
 }

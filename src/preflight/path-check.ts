@@ -3,8 +3,9 @@
 import { originOf } from '#src/agents/ocf.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { type Distribution, parseDistribution } from '#src/conditions/packages.ts';
-import { INSTALL_SENDMAIL, SENDMAIL } from '#src/config/alerts.ts';
-import { type AskPorts, askDistribution } from './ask-host.ts';
+import { INSTALL_SENDMAIL, SENDMAIL } from '#src/config/alert-targets.ts';
+import type { AskPorts } from './ask-host.ts';
+import { askDistribution } from './ask-outcome.ts';
 import { missingMounts } from './mounts.ts';
 import { createGuess, inspectPaths, listDirectories, type Observation } from './paths.ts';
 import type { Complaint, RequirementOf, UnmetRequirement } from './requirements.ts';

@@ -3,7 +3,8 @@
  * accesses its files, and a few such calls in the daemon would block all of its own file I/O.
  */
 import { nearest } from '#src/base/suggest.ts';
-import { type AskPorts, ask, askForPartialOutput } from './ask-host.ts';
+import { type AskPorts, ask } from './ask-host.ts';
+import { askForPartialOutput } from './ask-outcome.ts';
 
 export interface Observation {
   /** `unclear` means that this user has no permission to check the path. */

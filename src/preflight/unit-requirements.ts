@@ -1,8 +1,9 @@
 /** Derives what a systemd unit needs in order to start from its properties. */
 import type { AskPorts } from './ask-host.ts';
-import { belongsToHost, isBelow } from './provided.ts';
+import { unitStates } from './other-units.ts';
+import { belongsToHost, isBelow } from './provided-items.ts';
 import type { HostItem, Requirement } from './requirements.ts';
-import { type UnitProperties, unitStates } from './unit-states.ts';
+import type { UnitProperties } from './unit-states.ts';
 
 /** With one of these settings, the unit's paths differ from those of the host. */
 const REMAPPING = ['RootDirectory', 'RootImage', 'BindPaths', 'BindReadOnlyPaths', 'MountImages'];

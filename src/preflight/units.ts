@@ -2,10 +2,11 @@
 import { mayBeUmbrella, umbrellaMembers, umbrellaProblem, umbrellaQuery } from '#src/agents/umbrella-unit.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { type AskPorts, ask } from './ask-host.ts';
+import { systemctl } from './other-units.ts';
 import { createGuess, listDirectories } from './paths.ts';
 import type { Complaint, RequirementOf, UnmetRequirement } from './requirements.ts';
 import { statesOf } from './unit-requirements.ts';
-import { systemctl, type UnitProperties } from './unit-states.ts';
+import type { UnitProperties } from './unit-states.ts';
 
 type Units = readonly RequirementOf<'unit'>[];
 

@@ -57,14 +57,3 @@ export function returnsTo({ unsteady: series, state, target, failedOn }: Service
   const mayReturn = failedOn.some((failure) => failure.node === node && failure.worthATry === true);
   return target === node || mayReturn ? node : 0;
 }
-
-/** Returns the current series for display, or undefined if the service is stable or has failed only once. */
-export function currentFlapping(
-  { unsteady: series, state, since, owner }: Pick<ServiceEntry, 'unsteady' | 'state' | 'since' | 'owner'>,
-  now: Millis,
-): Flapping | undefined {
-  if (series === undefined || series.count < 2) return undefined;
-  // The whole series happened on a node that the service has left since.
-  if (owner !== 0 && owner !== series.node && series.count === series.here) return undefined;
-  return state === 'started' && now - since >= STEADY_MS ? undefined : series;
-}

@@ -436,7 +436,6 @@ export function createServiceWorld(
 export const simAgent: Agent = {
   type: 'sim',
   aliases: [],
-  summary: 'a simulated resource',
   attributes: [],
   openAttributes: true,
   timing: {

@@ -6,14 +6,16 @@ import type { FailoverStatus } from '#src/api/types/fencing-status.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { isSilence } from '#src/cluster/base/event-history.ts';
-import { lastConfirmation } from '#src/cluster/ledger/failover-id.ts';
+import { confirmedFailover } from '#src/cluster/ledger/failover-id.ts';
 import {
   type FenceRecord,
   fenceEpoch,
+  fenceId,
   fenceRecords,
   isMute,
   isServiceKey,
   isSilent,
+  lastFenceFacts,
   lastFenceOf,
   serviceEntry,
 } from '#src/cluster/ledger/records.ts';
@@ -264,4 +266,18 @@ function startsAfter(
   const services = [...started].map(([service, node]) => ({ service, node }));
   const isOver = starting.size === 0 && services.length > 0;
   return { took: isOver ? end - fenced.time : null, services };
+}
+
+/** Like {@link confirmedFailover}, but also for a node that has rejoined. `at` is the wall-clock confirmation time. */
+export function lastConfirmation(
+  node: NodeId,
+  ledger: Ledger,
+): { readonly id: string; readonly at: Millis } | undefined {
+  const { standing, since, before } = nodeRecord(ledger, node);
+  const id = confirmedFailover(node, ledger);
+  if (id !== undefined) return { id, at: since };
+  if (standing !== 'member' || before?.standing !== 'fenced') return undefined;
+  const last = lastFenceFacts(ledger, node);
+  const isProof = last !== undefined && fenceEpoch(last.id) >= before.epoch;
+  return isProof ? undefined : { id: fenceId(before.epoch, node), at: before.since };
 }

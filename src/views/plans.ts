@@ -1,7 +1,7 @@
 /** The plans that the command line and the web page show before they move or stop services. */
 import type { MovePlan } from '#src/api/types/move-plans.ts';
 import type { NodePlan, PlanResult } from '#src/api/types/reboots.ts';
-import type { ShutdownPlan } from '#src/api/types/shutdown.ts';
+import type { ShutdownPlan } from '#src/api/types/shutdown-plan.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { estimateText } from '#src/conditions/estimate-text.ts';
 

@@ -1,4 +1,4 @@
-/** docs/agents.md contains the generated attribute table of every resource type. */
+/** docs/agents.md contains the attribute table of every resource type. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';

@@ -7,7 +7,7 @@ import { areasWithoutErrors } from '#src/apps/cli/doctor/command.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/full-catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { correctFile } from '#src/conditions/remedies.ts';
+import { correctFile } from '#src/conditions/reported-remedies.ts';
 import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.ts';
 import { type Finding, lineOf, sorted } from '#src/views/doctor/finding.ts';
 import { nodeFindings } from '#src/views/doctor/nodes.ts';

@@ -8,7 +8,7 @@ import { initCommand } from '#src/apps/cli/setup/init-command.ts';
 import type { InitOptions } from '#src/apps/cli/setup/options.ts';
 import type { Asker } from '#src/apps/cli/shared/ask.ts';
 import { HostError, type Shell } from '#src/base/ports.ts';
-import { generateKey } from '#src/config/key-file.ts';
+import { generateKey } from '#src/config/new-key.ts';
 import { createRandom } from '#src/host/random.ts';
 import { fitsKeys } from '#src/wire/witness-key-file.ts';
 import { dialog } from './dialog.ts';

@@ -6,7 +6,8 @@ import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { implement, invoke } from '#src/api/operation.ts';
+import { implement } from '#src/api/calls.ts';
+import { invoke } from '#src/api/operation.ts';
 import { type ClusterControl, OPERATIONS } from '#src/api/operations.ts';
 import { serveControl } from '#src/api/server.ts';
 import { clusterXml } from '#src/apps/cli/demo/cluster-xml.ts';

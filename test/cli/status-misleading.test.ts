@@ -1,7 +1,7 @@
 /** The details in `picket status` must not distract from the cause of a problem. */
 import { expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { rejoinAdvice } from '#src/conditions/remedies.ts';
+import { rejoinAdvice } from '#src/conditions/reported-remedies.ts';
 import { offlineReason } from '#src/views/derived/redundancy.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { TONES } from '#src/views/web/tones.ts';

@@ -3,7 +3,7 @@ import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/full-catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { correctFile } from '#src/conditions/remedies.ts';
+import { correctFile } from '#src/conditions/reported-remedies.ts';
 import { healthy, NOW, node, reporting, service } from '#test/api/sample-status.ts';
 
 const GUESTS = 30;

@@ -2,7 +2,8 @@
 import { expect, test } from 'vitest';
 import { addAlert, removeAlert } from '#src/admin/setup/edit-alerts.ts';
 import { isSecretName, partsOfValue, replaceParts } from '#src/base/secrets/secret-parts.ts';
-import { targetName, targetsOf } from '#src/config/alerts.ts';
+import { targetName } from '#src/config/alert-targets.ts';
+import { targetsOf } from '#src/config/alerts.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { createRedactor, secretsOf } from '#src/config/secrets/redactor.ts';
 import { broken, load, SAMPLE } from './sample.ts';

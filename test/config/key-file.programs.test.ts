@@ -3,7 +3,8 @@ import { chmod, chown, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { addKey, generateKey, loadKey, parseKeys } from '#src/config/key-file.ts';
+import { loadKey, parseKeys } from '#src/config/key-file.ts';
+import { addKey, generateKey } from '#src/config/new-key.ts';
 import { createFiles } from '#src/host/files.ts';
 import { createRandom } from '#src/host/random.ts';
 

@@ -1,7 +1,8 @@
 /** How problems are shown. */
 import { expect, it } from 'vitest';
+import { countProblems } from '#src/apps/cli/config/check-command.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
-import { countProblems, formatProblems } from '#src/config/reading/report.ts';
+import { formatProblems } from '#src/config/reading/report.ts';
 import { load, SAMPLE } from './sample.ts';
 
 const AT = { file: 'cluster.xml', column: 5, path: '/cluster', hint: undefined } as const;

@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { frame, readFrames } from '#src/apps/daemon/reporter/protocol.ts';
-import { applyUpdate, stateUpdate } from '#src/apps/daemon/reporter/state-copy.ts';
+import { applyUpdate } from '#src/apps/daemon/reporter/remote-core.ts';
+import { stateUpdate } from '#src/apps/daemon/reporter/state-copy.ts';
 import type { CoreState } from '#src/cluster/reporter/view.ts';
 import { applyChanges } from '#src/membership/ledger.ts';
 

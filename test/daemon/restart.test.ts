@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { access, chmod, mkdir, readFile, unlink, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { generateKey } from '#src/config/key-file.ts';
+import { generateKey } from '#src/config/new-key.ts';
 import { createRandom } from '#src/host/random.ts';
 import { BIN } from '#test/cli/run-cli.ts';
 import { until } from '#test/lab/until.ts';

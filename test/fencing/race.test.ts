@@ -1,14 +1,7 @@
 /** Two nodes that have lost contact never both power each other off, whatever each of them assumes. */
 import { describe, expect, test } from 'vitest';
-import {
-  firstTurnEnds,
-  type Pace,
-  type Place,
-  safeDelays,
-  turnOf,
-  untilCommand,
-  untilTurn,
-} from '#src/fencing/race.ts';
+import { safeDelays } from '#src/fencing/delay-check.ts';
+import { firstTurnEnds, type Pace, type Place, turnOf, untilCommand, untilTurn } from '#src/fencing/race.ts';
 
 const PACE: Pace = {
   configured: 'auto',

@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { clusterXml, type GeneratedMethod, type Timing } from '#src/apps/cli/demo/cluster-xml.ts';
-import { generateKey } from '#src/config/key-file.ts';
+import { generateKey } from '#src/config/new-key.ts';
 import { createRandom } from '#src/host/random.ts';
 import { AS_UNIT } from './as-unit.ts';
 import { BMC_USER } from './bmc.ts';

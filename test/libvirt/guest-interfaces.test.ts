@@ -1,6 +1,7 @@
 /** The host interfaces of a guest, in the XML that libvirt writes. */
 import { expect, test } from 'vitest';
-import { domainInterfaces, interfaceOfNetwork, unmonitoredNetworks } from '#src/libvirt/guest-interfaces.ts';
+import { domainInterfaces, interfaceOfNetwork } from '#src/libvirt/guest-interfaces.ts';
+import { unmonitoredNetworks } from '#src/preflight/guests/fit-check.ts';
 
 const BRIDGE = "<source bridge='br0'/>";
 const RUNNING = `${BRIDGE}<target dev='vnet3'/>`;

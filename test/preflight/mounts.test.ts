@@ -1,7 +1,7 @@
 /** Naming the missing mount behind a path. */
 import { expect, test } from 'vitest';
-import { error } from '#src/api/types/guest-checks.ts';
 import type { AskPorts } from '#src/preflight/ask-host.ts';
+import { error } from '#src/preflight/guests/findings.ts';
 import { withMissingMounts } from '#src/preflight/guests/fit-check.ts';
 import { missingMounts } from '#src/preflight/mounts.ts';
 

@@ -2,7 +2,8 @@
 import { deepStrictEqual } from 'node:assert';
 import { deserialize, serialize } from 'node:v8';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { applyUpdate, stateUpdate } from '#src/apps/daemon/reporter/state-copy.ts';
+import { applyUpdate } from '#src/apps/daemon/reporter/remote-core.ts';
+import { stateUpdate } from '#src/apps/daemon/reporter/state-copy.ts';
 import { Node } from '#src/cluster/node.ts';
 import type { Core } from '#src/cluster/reporter/contract.ts';
 import type { CoreState } from '#src/cluster/reporter/view.ts';

@@ -1,7 +1,8 @@
 /** A flapping service: growing pauses, an accurate count, and relocation after repeated failures. */
 import { describe, expect, it } from 'vitest';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { currentFlapping, pausedUntil } from '#src/resources/flapping.ts';
+import { currentFlapping } from '#src/reporting/status/flapping.ts';
+import { pausedUntil } from '#src/resources/flapping.ts';
 import { failureStanding } from '#src/resources/rules/failed-starts.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { step } from '#src/resources/rules/service-machine.ts';

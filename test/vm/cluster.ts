@@ -2,7 +2,7 @@
 
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { clusterXml } from '#src/apps/cli/demo/cluster-xml.ts';
-import { generateKey } from '#src/config/key-file.ts';
+import { generateKey } from '#src/config/new-key.ts';
 import { createRandom } from '#src/host/random.ts';
 import { BMC_USER } from '#test/lab/bmc.ts';
 import { getStatus } from '#test/lab/control.ts';

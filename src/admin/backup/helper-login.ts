@@ -2,7 +2,7 @@
 
 import { asRoot, logIn, loginsTo, SSH_FAILED } from '#src/admin/setup/login.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { CliError } from '#src/base/errors.ts';
+import { CliError } from '#src/base/cli-error.ts';
 import { HostError, type Program } from '#src/base/ports.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';

@@ -1,7 +1,7 @@
 /** Derives `<backup>` and the omitted guests from the options of `picket guest schedule`. */
 import { resolve } from 'node:path';
 import { fail, type Node, readAll } from '#src/admin/storage/node.ts';
-import { CliError } from '#src/base/errors.ts';
+import { CliError } from '#src/base/cli-error.ts';
 import { listed } from '#src/conditions/format.ts';
 import { isSecretVariable } from '#src/config/backup.ts';
 import { BACKUP_DEFAULTS, KEEP_ALL } from '#src/config/grammar/backup.ts';

@@ -1,6 +1,6 @@
 /** Reads the files and option values that both importers accept. */
 
-import { CliError } from '#src/base/errors.ts';
+import { CliError } from '#src/base/cli-error.ts';
 import type { Files } from '#src/base/ports.ts';
 import { decodeText } from '#src/base/xml/decode.ts';
 import { ODD_BLANKS } from '#src/config/xml/odd-characters.ts';

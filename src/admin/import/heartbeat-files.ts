@@ -1,6 +1,6 @@
 /** Reads and converts the files of Heartbeat. */
 
-import { CliError } from '#src/base/errors.ts';
+import { CliError } from '#src/base/cli-error.ts';
 import type { Files } from '#src/base/ports.ts';
 import { explainAuthkeys } from './authkeys.ts';
 import type { GivenOutlet } from './fencing.ts';

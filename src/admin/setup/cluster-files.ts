@@ -1,7 +1,7 @@
 /** The files that every cluster host needs: cluster.xml, the key, and the files that fence devices read. */
 
 import { agents } from '#src/agents/registry.ts';
-import { CliError } from '#src/base/errors.ts';
+import { CliError } from '#src/base/cli-error.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';

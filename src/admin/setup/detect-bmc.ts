@@ -1,6 +1,6 @@
 /** Detects the protocols of a BMC without credentials, and derives the fence methods that are worth a login. */
 
-import { CliError } from '#src/base/errors.ts';
+import { CliError } from '#src/base/cli-error.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import type { SetupHost } from './hosts.ts';
 import type { AgentSettings, Attributes } from './node-fencing.ts';

@@ -1,8 +1,9 @@
 /** Adds and removes `<alert>` in the text of a cluster.xml. */
 import { elementLines, type XmlText } from '#src/admin/import/xml-text.ts';
 import { attributeEdit } from '#src/base/xml/attributes.ts';
-import { type Edit, type EditedText, editCluster, insertionAfter, removal } from '#src/base/xml/edit.ts';
+import { type EditedText, editCluster, insertionAfter, removal } from '#src/base/xml/edit.ts';
 import type { ElementPlace } from '#src/base/xml/places.ts';
+import type { Edit } from '#src/base/xml/version.ts';
 import { targetsOf } from '#src/config/alerts.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Problem } from './answers.ts';

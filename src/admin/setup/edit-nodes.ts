@@ -1,7 +1,8 @@
 /** Adds a node to cluster.xml or removes one, together with its addresses, fence devices and failover domain entries. */
 import { elementLines } from '#src/admin/import/xml-text.ts';
-import { type Edit, type EditedText, editCluster, insertion, removal } from '#src/base/xml/edit.ts';
+import { type EditedText, editCluster, insertion, removal } from '#src/base/xml/edit.ts';
 import type { ElementPlace } from '#src/base/xml/places.ts';
+import type { Edit } from '#src/base/xml/version.ts';
 import { voteEdits } from '#src/config/edit/node-votes.ts';
 import { serviceNodeEdits } from '#src/config/edit/service-nodes.ts';
 import { pairOf } from '#src/config/membership/pair.ts';

@@ -1,7 +1,8 @@
 /** Adapts `<cman>` and the ping targets in cluster.xml to a change of the nodes or the witness. */
 import { elementLines } from '#src/admin/import/xml-text.ts';
-import { type Edit, insertion, insertionBefore, removal } from '#src/base/xml/edit.ts';
+import { insertion, insertionBefore, removal } from '#src/base/xml/edit.ts';
 import type { ElementPlace } from '#src/base/xml/places.ts';
+import type { Edit } from '#src/base/xml/version.ts';
 import { defaultPolicy } from '#src/config/membership/quorum.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { type ClusterShape, deriveQuorum } from './quorum-settings.ts';

@@ -1,7 +1,8 @@
 /** Adds the witness and self-fencing to cluster.xml, or removes them. A text that needs no change keeps its version. */
 import { elementLines, type XmlText } from '#src/admin/import/xml-text.ts';
-import { type Edit, type EditedText, editCluster, insertionAfter, removal } from '#src/base/xml/edit.ts';
+import { type EditedText, editCluster, insertionAfter, removal } from '#src/base/xml/edit.ts';
 import type { ElementPlace } from '#src/base/xml/places.ts';
+import type { Edit } from '#src/base/xml/version.ts';
 import { voteEdits } from '#src/config/edit/node-votes.ts';
 import { SELF_METHOD } from '#src/config/fencing/watchdog.ts';
 import { pairOf } from '#src/config/membership/pair.ts';

@@ -1,8 +1,9 @@
 /** Finds the networks that the hosts share, based on their interface addresses. */
-import { ipBits, unusableIp } from '#src/base/address.ts';
-import { privateLink } from '#src/preflight/link-use.ts';
+import { unusableIp } from '#src/base/address.ts';
+import { ipBits } from '#src/preflight/networks.ts';
 import { isName } from './answers.ts';
 import type { HostInventory } from './inventory.ts';
+import { privateLink } from './private-link.ts';
 
 export interface SharedNetwork {
   /** The interface name if it is the same on all hosts, and `linkN` otherwise. */

@@ -1,11 +1,11 @@
 /** Plans the files for each host, based on an existing configuration or on a new one. */
 
 import { agents } from '#src/agents/registry.ts';
-import { CliError } from '#src/base/errors.ts';
+import { CliError } from '#src/base/cli-error.ts';
 import type { Random, Shell } from '#src/base/ports.ts';
-import { generateKey } from '#src/config/key-file.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { generateKey } from '#src/config/new-key.ts';
 import { isSameHost } from '#src/config/node-names.ts';
 import { formatProblems } from '#src/config/reading/report.ts';
 import { CLUSTER_FILE, KEY_FILE, supportingFiles } from './cluster-files.ts';

@@ -1,7 +1,7 @@
 /** Decides whether nodes get `<method name="self">`, and verifies the result. */
 
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
-import { CliError } from '#src/base/errors.ts';
+import { CliError } from '#src/base/cli-error.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
 import { REPAIR_WATCHDOG } from '#src/conditions/drill.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';

@@ -3,12 +3,13 @@
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { parseJson } from '#src/base/json.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
-import { allowPort, firewallOf } from '#src/conditions/firewall.ts';
+import { allowPort } from '#src/conditions/blocked-ports.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { Key } from '#src/config/key-file.ts';
 import { WITNESS_PORT } from '#src/config/membership/witness.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
+import { firewallOf } from '#src/preflight/firewall.ts';
 import { KEY_FILE } from './cluster-files.ts';
 import type { HostOutcome } from './finish.ts';
 import type { ReadyWitness, SetupHost } from './hosts.ts';

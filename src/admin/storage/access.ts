@@ -1,6 +1,6 @@
 /** Decides which nodes a storage command can do without. */
 import type { NodeStatus } from '#src/api/types/status.ts';
-import { CliError } from '#src/base/errors.ts';
+import { CliError } from '#src/base/cli-error.ts';
 
 /**
  * `list` and `online` skip offline nodes. `change` excludes other storage commands on all nodes. `change-degraded` also works without

@@ -1,7 +1,15 @@
 /** `picket node rebuild`: restores the DRBD copies of a node from its peers, one resource at a time. */
 import { HostError } from '#src/base/ports.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import { findNode } from '#src/config/node-names.ts';
-import { MOVE_COPIES, strandedCopies, undefinedResources } from '#src/preflight/drbd/stranded-copies.ts';
+import type { DrbdDefinition, DrbdHost } from '#src/drbd/definitions.ts';
+import {
+  MOVE_COPIES,
+  managedCopies,
+  nodesAt,
+  resourcesOf,
+  undefinedResources,
+} from '#src/preflight/drbd/stranded-copies.ts';
 import { isIncomplete, type SurveyedNode } from './designs/design.ts';
 import {
   backed,
@@ -283,4 +291,11 @@ function resync(
     },
     ...untag(job, PENDING, `Mark the disk ${name} as replicated`),
   ];
+}
+
+/** The result is empty for a resource that has nothing to do with Picket. */
+function strandedCopies(definition: DrbdDefinition, config: ClusterConfig): readonly DrbdHost[] {
+  return managedCopies(definition, resourcesOf(config.services)).filter(
+    (host) => nodesAt(host, config).length === 0,
+  );
 }

@@ -1,7 +1,8 @@
 /** Updates the nodes of the services in cluster.xml when their DRBD copies change. */
 import { attributesOf, escaped } from '#src/base/xml/attributes.ts';
-import { editCluster, insertionAfter, type Edit as TextEdit } from '#src/base/xml/edit.ts';
+import { editCluster, insertionAfter } from '#src/base/xml/edit.ts';
 import type { ElementPlace } from '#src/base/xml/places.ts';
+import type { Edit as TextEdit } from '#src/base/xml/version.ts';
 import { serviceNodeEdits } from '#src/config/edit/service-nodes.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { isSameNode } from '#src/config/node-names.ts';

@@ -1,6 +1,6 @@
 /** Plans the new backing volumes of one DRBD resource on a node that is being rebuilt. An existing volume is never written. */
 import type { Clock } from '#src/base/ports.ts';
-import { blockSizeOf } from '#src/drbd/definitions.ts';
+import { blockSizeOf } from '#src/drbd/options.ts';
 import { isScanned } from '#src/preflight/drbd/lvm-settings.ts';
 import { INCOMPLETE, OWNED } from './designs/design.ts';
 import type { Copy, Replicated } from './designs/replicas.ts';

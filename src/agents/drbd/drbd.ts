@@ -28,20 +28,10 @@ const TIMING: AgentTiming = {
 };
 
 const ATTRIBUTES: Agent['attributes'] = [
-  attribute('name', 'Name of the resource.', { required: true }),
-  attribute('resource', 'Name of the resource in the DRBD configuration.', { required: true, unique: true }),
-  attribute(
-    'wait_connect',
-    'How long a start waits for a disconnected peer that is not confirmed off before DRBD calls its fence-peer handler.',
-    {
-      type: 'duration',
-      default: '5s',
-    },
-  ),
-  attribute('shared', 'Keep the device Primary on all nodes, as a cluster file system requires.', {
-    type: 'boolean',
-    default: 'no',
-  }),
+  attribute('name', { required: true }),
+  attribute('resource', { required: true, unique: true }),
+  attribute('wait_connect', { type: 'duration', default: '5s' }),
+  attribute('shared', { type: 'boolean', default: 'no' }),
 ];
 
 type Change = (operation: Operation) => Promise<OperationResult>;
@@ -145,8 +135,6 @@ export function createDrbdAgent(): Agent {
   return {
     type: 'drbd',
     aliases: [],
-    summary:
-      'A DRBD device. It is Primary on the node that runs the service, and on both nodes while a guest migrates.',
     attributes: ATTRIBUTES,
     openAttributes: false,
     review: ({ resource }) =>

@@ -8,42 +8,19 @@ import { given, type MappedType } from './mapped-type.ts';
 export const IP: MappedType = {
   type: 'ip',
   primary: 'address',
-  summary: 'An IPv4 or IPv6 address.',
   agent: 'heartbeat:IPaddr2',
   attributes: [
-    attribute('address', 'IP address with an optional prefix length, such as 10.0.0.5/24 or fd00::5/64.', {
+    attribute('address', {
       shapes: 'ip',
       required: true,
       unique: true,
       uniqueKey: (value) => ipOf(value) ?? value,
     }),
-    attribute('family', 'Address family: inet, inet6 or auto. Must match the address.', {
-      choices: ['auto', 'inet', 'inet6'],
-      formerly: { ipv4: 'inet', ipv6: 'inet6' },
-    }),
-    attribute('monitor_link', 'Fail the start or the monitor if the interface has no link.', {
-      type: 'boolean',
-      default: 'yes',
-    }),
-    attribute('detect_duplicates', 'Warn if another machine answers for the address.', {
-      type: 'boolean',
-      default: 'yes',
-      reconfigurable: true,
-    }),
-    attribute(
-      'sleeptime',
-      'How long a stop waits after removing the address. The default in rgmanager was 10 s.',
-      {
-        type: 'duration',
-        default: '0',
-        stretches: 'stop',
-      },
-    ),
-    passed(
-      'prefer_interface',
-      'nic',
-      'Interface to use. Defaults to the interface in the same network as the address.',
-    ),
+    attribute('family', { choices: ['auto', 'inet', 'inet6'], formerly: { ipv4: 'inet', ipv6: 'inet6' } }),
+    attribute('monitor_link', { type: 'boolean', default: 'yes' }),
+    attribute('detect_duplicates', { type: 'boolean', default: 'yes', reconfigurable: true }),
+    attribute('sleeptime', { type: 'duration', default: '0', stretches: 'stop' }),
+    passed('prefer_interface', 'nic'),
     ignored('disable_rdisc', 'rdisc is not used'),
     NFS_LOCK,
   ],

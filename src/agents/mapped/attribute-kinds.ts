@@ -3,13 +3,12 @@ import type { AttributeFinding, AttributeSpec } from '#src/config/agent.ts';
 import { parseFlag } from '#src/config/reading/attribute-values.ts';
 import type { MappedAttribute } from './mapped-type.ts';
 
-type Rest = Partial<Omit<MappedAttribute, 'name' | 'doc'>>;
+type Rest = Partial<Omit<MappedAttribute, 'name'>>;
 
 /** Creates an optional string attribute, unless `rest` overrides that. */
-export function attribute(name: string, doc: string, rest: Rest = {}): MappedAttribute {
+export function attribute(name: string, rest: Rest = {}): MappedAttribute {
   return {
     name,
-    doc,
     type: 'string',
     required: false,
     default: undefined,
@@ -20,33 +19,33 @@ export function attribute(name: string, doc: string, rest: Rest = {}): MappedAtt
 }
 
 /** Attribute that is passed on to the parameter `to`. */
-export function passed(name: string, to: string, doc: string, rest: Rest = {}): MappedAttribute {
-  return attribute(name, doc, { to, ...rest });
+export function passed(name: string, to: string, rest: Rest = {}): MappedAttribute {
+  return attribute(name, { to, ...rest });
 }
 
 /** A boolean attribute whose parameter takes `true` or `false`. */
-export function flag(name: string, to: string, doc: string, fallback: 'yes' | 'no'): MappedAttribute {
-  return attribute(name, doc, { type: 'boolean', to, default: fallback, convert: truth });
+export function flag(name: string, to: string, fallback: 'yes' | 'no'): MappedAttribute {
+  return attribute(name, { type: 'boolean', to, default: fallback, convert: truth });
 }
 
 /** An attribute that has no effect. `picket check` reports the reason. */
 export function ignored(name: string, reason: string): MappedAttribute {
-  return attribute(name, `Ignored: ${reason}.`, { ignored: reason });
+  return attribute(name, { ignored: reason });
 }
 
 /** An attribute that only rgmanager needed. It is accepted without a warning. */
-export function needless(name: string, why: string): MappedAttribute {
-  return attribute(name, `Has no effect: ${why}.`);
+export function needless(name: string): MappedAttribute {
+  return attribute(name);
 }
 
 /** An attribute that no current agent supports. Using it is an error. */
 export function refused(name: string, reason: string, hint: string): MappedAttribute {
-  return attribute(name, `Not supported: ${reason}; ${hint}.`, { refused: { reason, hint } });
+  return attribute(name, { refused: { reason, hint } });
 }
 
 /** A timeout attribute. It can only extend the agent's own timeout. */
 export function waitAttribute(name: string, stretches: 'start' | 'stop'): MappedAttribute {
-  return attribute(name, `Time allowed for a ${stretches}. Can only extend the agent's own timeout.`, {
+  return attribute(name, {
     type: 'duration',
     stretches,
   });

@@ -15,7 +15,6 @@ export function createMapped(table: MappedType, ocf: Agent): Agent {
     type: table.type,
     aliases: [],
     primary: table.primary,
-    summary: table.summary,
     attributes: table.attributes,
     openAttributes: false,
     timing: ocf.timing,

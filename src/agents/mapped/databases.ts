@@ -12,26 +12,23 @@ import {
 import { given, type MappedAttribute, type MappedType } from './mapped-type.ts';
 import { joined } from './servers.ts';
 
-const NAME = attribute('name', 'Name of the resource.', { required: true });
+const NAME = attribute('name', { required: true });
 
 export const MYSQL: MappedType = {
   type: 'mysql',
   primary: 'name',
-  summary: 'MySQL or MariaDB.',
   agent: 'heartbeat:mysql',
   attributes: [
     NAME,
-    passed('config_file', 'config', "Configuration file. Defaults to the distribution's file.", {
-      type: 'path',
-    }),
-    passed('datadir', 'datadir', 'Data directory. Defaults to /var/lib/mysql.', { type: 'path' }),
-    passed('socket', 'socket', "Unix socket. Defaults to the distribution's path.", { type: 'path' }),
-    passed('pid_file', 'pid', "PID file. Defaults to the distribution's path.", { type: 'path' }),
-    passed('log_error', 'log', "Error log. Defaults to the distribution's path.", { type: 'path' }),
-    passed('user', 'user', 'User to run the server as. Defaults to mysql.'),
-    passed('binary', 'binary', 'Path to mysqld_safe. By default, PATH is searched.', { type: 'path' }),
-    attribute('listen_address', 'Address to listen on.', { shapes: 'additional_parameters' }),
-    attribute('mysqld_options', 'Additional options for mysqld.', { shapes: 'additional_parameters' }),
+    passed('config_file', 'config', { type: 'path' }),
+    passed('datadir', 'datadir', { type: 'path' }),
+    passed('socket', 'socket', { type: 'path' }),
+    passed('pid_file', 'pid', { type: 'path' }),
+    passed('log_error', 'log', { type: 'path' }),
+    passed('user', 'user'),
+    passed('binary', 'binary', { type: 'path' }),
+    attribute('listen_address', { shapes: 'additional_parameters' }),
+    attribute('mysqld_options', { shapes: 'additional_parameters' }),
     waitAttribute('startup_wait', 'start'),
     waitAttribute('shutdown_wait', 'stop'),
     SERVICE_NAME,
@@ -58,46 +55,19 @@ export const MYSQL: MappedType = {
 export const POSTGRES: MappedType = {
   type: 'postgres-8',
   primary: 'name',
-  summary: 'Any version of PostgreSQL. The monitor queries the database.',
   agent: 'heartbeat:pgsql',
   attributes: [
     NAME,
-    passed(
-      'config_file',
-      'config',
-      'Configuration file. Defaults to postgresql.conf in the data directory.',
-      {
-        type: 'path',
-      },
-    ),
-    attribute(
-      'pgdata',
-      'Data directory. Defaults to the directory of config_file, or else /var/lib/pgsql/data.',
-      {
-        shapes: 'pgdata',
-        type: 'path',
-      },
-    ),
-    passed('pgctl', 'pgctl', 'Path to pg_ctl, such as /usr/lib/postgresql/15/bin/pg_ctl on Debian.', {
-      type: 'path',
-    }),
-    passed('psql', 'psql', 'Path to the matching version of psql.', { type: 'path' }),
-    passed('pgport', 'pgport', 'Port that the monitor connects to. Defaults to 5432.', { type: 'integer' }),
-    passed('socketdir', 'socketdir', 'Socket directory, if the configuration file sets one.', {
-      type: 'path',
-    }),
-    passed('postmaster_user', 'pgdba', 'User to run the server as.', { default: 'postgres' }),
-    passed('postmaster_options', 'start_opt', 'Additional options for the server.'),
+    passed('config_file', 'config', { type: 'path' }),
+    attribute('pgdata', { shapes: 'pgdata', type: 'path' }),
+    passed('pgctl', 'pgctl', { type: 'path' }),
+    passed('psql', 'psql', { type: 'path' }),
+    passed('pgport', 'pgport', { type: 'integer' }),
+    passed('socketdir', 'socketdir', { type: 'path' }),
+    passed('postmaster_user', 'pgdba', { default: 'postgres' }),
+    passed('postmaster_options', 'start_opt'),
     waitAttribute('startup_wait', 'start'),
-    passed(
-      'shutdown_wait',
-      'stop_escalate',
-      'Seconds before a fast shutdown escalates to an immediate one.',
-      {
-        type: 'integer',
-        stretches: 'stop',
-      },
-    ),
+    passed('shutdown_wait', 'stop_escalate', { type: 'integer', stretches: 'stop' }),
     SERVICE_NAME,
   ],
   derived: {
@@ -106,22 +76,21 @@ export const POSTGRES: MappedType = {
   },
 };
 
-const ORACLE_HOME = passed('home', 'home', 'ORACLE_HOME.', { type: 'path', required: true });
-const ORACLE_USER = passed('user', 'user', 'The owner of the installation.', { required: true });
-const LOCKFILE = needless('lockfile', 'Picket never runs concurrent operations on a resource');
+const ORACLE_HOME = passed('home', 'home', { type: 'path', required: true });
+const ORACLE_USER = passed('user', 'user', { required: true });
+const LOCKFILE = needless('lockfile');
 
 export const ORAINSTANCE: MappedType = {
   type: 'orainstance',
   primary: 'name',
-  summary: 'An Oracle database instance, without its listeners.',
   agent: 'heartbeat:oracle',
   attributes: [
-    passed('name', 'sid', 'The SID.', { required: true }),
+    passed('name', 'sid', { required: true }),
     ORACLE_USER,
     ORACLE_HOME,
-    passed('shutdown_method', 'shutdown_method', 'Shutdown method: immediate or checkpoint/abort.'),
+    passed('shutdown_method', 'shutdown_method'),
     refused('listeners', 'the agent does not start listeners', 'add an <oralistener .../> for each listener'),
-    needless('tns_admin', 'only listeners need it'),
+    needless('tns_admin'),
     LOCKFILE,
     SERVICE_NAME,
   ],
@@ -130,19 +99,13 @@ export const ORAINSTANCE: MappedType = {
 export const ORALISTENER: MappedType = {
   type: 'oralistener',
   primary: 'name',
-  summary: 'An Oracle database listener.',
   agent: 'heartbeat:oralsnr',
   attributes: [
-    passed('name', 'listener', 'Name of the listener.', { required: true }),
-    passed(
-      'sid',
-      'sid',
-      'SID of the database that the monitor checks. Required unless inherited from an enclosing orainstance. rgmanager did not need it.',
-      { inherit: 'orainstance%name' },
-    ),
+    passed('name', 'listener', { required: true }),
+    passed('sid', 'sid', { inherit: 'orainstance%name' }),
     ORACLE_USER,
     ORACLE_HOME,
-    passed('tns_admin', 'tns_admin', 'Directory containing listener.ora and tnsnames.ora.', { type: 'path' }),
+    passed('tns_admin', 'tns_admin', { type: 'path' }),
     LOCKFILE,
     SERVICE_NAME,
   ],
@@ -159,7 +122,7 @@ export const ORALISTENER: MappedType = {
 };
 
 const DB_ATTRIBUTES: readonly MappedAttribute[] = [
-  passed('name', 'sid', 'The SID.', { required: true }),
+  passed('name', 'sid', { required: true }),
   ORACLE_USER,
   ORACLE_HOME,
   LOCKFILE,
@@ -173,16 +136,12 @@ const BASE_ONLY = 'set type="base", and add a <script .../> for any other compon
 export const ORACLEDB_LISTENER: MappedType = {
   type: 'oracledb',
   primary: 'name',
-  summary: 'An Oracle database. The listener starts first, then the instance.',
   agent: 'heartbeat:oralsnr',
   attributes: [
     ...DB_ATTRIBUTES,
-    passed('listener_name', 'listener', 'Name of the listener. Defaults to LISTENER.'),
-    passed('tns_admin', 'tns_admin', 'Directory containing listener.ora and tnsnames.ora.', { type: 'path' }),
-    attribute(
-      'type',
-      'Installation type: base, optionally with a version (base-11g). Other components are not started, including those that rgmanager started by default.',
-    ),
+    passed('listener_name', 'listener'),
+    passed('tns_admin', 'tns_admin', { type: 'path' }),
+    attribute('type'),
     refused(
       'vhost',
       'the agents do not accept a host name',
@@ -208,7 +167,6 @@ export const ORACLEDB_LISTENER: MappedType = {
 export const ORACLEDB_INSTANCE: MappedType = {
   type: 'oracledb',
   primary: 'name',
-  summary: '',
   agent: 'heartbeat:oracle',
   attributes: DB_ATTRIBUTES,
 };

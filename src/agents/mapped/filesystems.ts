@@ -18,9 +18,9 @@ import { given, type MappedAttribute, type MappedType } from './mapped-type.ts';
 
 const AGENT = 'heartbeat:Filesystem';
 
-const NAME = attribute('name', 'Name of the resource.', { required: true });
+const NAME = attribute('name', { required: true });
 
-const MOUNTPOINT = passed('mountpoint', 'directory', 'Mount point. Created if it does not exist.', {
+const MOUNTPOINT = passed('mountpoint', 'directory', {
   type: 'path',
   required: true,
   unique: true,
@@ -28,7 +28,7 @@ const MOUNTPOINT = passed('mountpoint', 'directory', 'Mount point. Created if it
   uniqueKey: withoutSlash,
 });
 
-const DEVICE = passed('device', 'device', 'The block device, or `LABEL=...` or `UUID=...`.', {
+const DEVICE = passed('device', 'device', {
   required: true,
   unique: true,
   uniqueAmong: 'device',
@@ -36,16 +36,11 @@ const DEVICE = passed('device', 'device', 'The block device, or `LABEL=...` or `
   convert: blockDevice,
 });
 
-const OPTIONS = passed('options', 'options', 'Mount options, as for `mount -o`.');
+const OPTIONS = passed('options', 'options');
 
 /** `safe` kills only users of the mount point. `true` would kill users of any mount of the file system. */
 const FORCE_UNMOUNT: MappedAttribute = {
-  ...flag(
-    'force_unmount',
-    'force_unmount',
-    'On stop, send SIGTERM and then SIGKILL to processes that use the mount. Otherwise, the stop fails while the mount is in use.',
-    'no',
-  ),
+  ...flag('force_unmount', 'force_unmount', 'no'),
   convert: (value) => (isOn(value, false) ? 'safe' : 'false'),
 };
 
@@ -53,10 +48,7 @@ const FORCE_UNMOUNT: MappedAttribute = {
 const COMMON: readonly MappedAttribute[] = [
   SELF_FENCE,
   NFS_LOCK,
-  attribute(
-    'fsid',
-    'File system ID for NFS clients. Nested `nfsexport` and `nfsclient` resources inherit it.',
-  ),
+  attribute('fsid'),
   ignored(
     'nfsrestart',
     'nest the nfsclient resources in an nfsserver resource, which releases the file system when it stops',
@@ -71,30 +63,24 @@ const CLUSTER_ATTRIBUTES: readonly MappedAttribute[] = [
   NAME,
   MOUNTPOINT,
   DEVICE,
-  passed('fstype', 'fstype', 'File system type: gfs2 or ocfs2.', { default: 'gfs2', anyCase: true }),
+  passed('fstype', 'fstype', { default: 'gfs2', anyCase: true }),
   OPTIONS,
-  {
-    ...FORCE_UNMOUNT,
-    doc: 'When the last local service that uses the mount stops, send SIGTERM and then SIGKILL to processes that use it. Otherwise, the stop fails while GFS2 is in use; OCFS2, and GFS2 under dlm_controld, stay mounted.',
-  },
+  FORCE_UNMOUNT,
   ...COMMON,
 ];
 
 export const FS: MappedType = {
   type: 'fs',
   primary: 'name',
-  summary: 'A file system that is mounted on one node at a time.',
   agent: AGENT,
   attributes: [
     NAME,
     MOUNTPOINT,
     DEVICE,
-    passed('fstype', 'fstype', 'File system type, such as ext4 or xfs. Detected automatically by default.', {
-      anyCase: true,
-    }),
+    passed('fstype', 'fstype', { anyCase: true }),
     OPTIONS,
     FORCE_UNMOUNT,
-    passed('force_fsck', 'run_fsck', 'Run fsck before every mount, even on a journaling file system.', {
+    passed('force_fsck', 'run_fsck', {
       type: 'boolean',
       default: 'no',
       convert: (value) => (isOn(value, false) ? 'force' : 'auto'),
@@ -112,20 +98,17 @@ export const FS: MappedType = {
 export const CLUSTERFS: MappedType = {
   type: 'clusterfs',
   primary: 'name',
-  summary:
-    'A cluster file system. Several services on a node can share it, and it is unmounted when the last one stops.',
   agent: AGENT,
   attributes: CLUSTER_ATTRIBUTES,
   review: reviewClusterType,
   hasLockspace: isGfs2,
 };
 
-export const GFS2: MappedType = { ...CLUSTERFS, type: 'gfs2', summary: 'Alias for clusterfs.' };
+export const GFS2: MappedType = { ...CLUSTERFS, type: 'gfs2' };
 
 export const BTRFS: MappedType = {
   type: 'btrfs',
   primary: 'name',
-  summary: 'A btrfs file system or one of its subvolumes (`options="subvol=a"`).',
   agent: AGENT,
   fixed: { fstype: 'btrfs' },
   attributes: [
@@ -133,7 +116,7 @@ export const BTRFS: MappedType = {
     MOUNTPOINT,
     // Subvolumes share a device.
     { ...DEVICE, unique: false },
-    attribute('fstype', 'Must be btrfs.', { default: 'btrfs', anyCase: true }),
+    attribute('fstype', { default: 'btrfs', anyCase: true }),
     OPTIONS,
     FORCE_UNMOUNT,
     ...COMMON,
@@ -153,13 +136,12 @@ export const BTRFS: MappedType = {
 export const BIND_MOUNT: MappedType = {
   type: 'bind-mount',
   primary: 'name',
-  summary: 'A bind mount, which makes a directory available at a second path.',
   agent: AGENT,
   fixed: { fstype: 'none', options: 'bind' },
   attributes: [
     NAME,
     MOUNTPOINT,
-    passed('source', 'device', 'Directory to mount.', { type: 'path', required: true }),
+    passed('source', 'device', { type: 'path', required: true }),
     FORCE_UNMOUNT,
     SELF_FENCE,
   ],
@@ -170,26 +152,16 @@ const NETWORK_TYPES = ['nfs', 'nfs4', 'cifs'];
 export const NETFS: MappedType = {
   type: 'netfs',
   primary: 'name',
-  summary: 'An NFS or CIFS mount.',
   agent: AGENT,
   attributes: [
     NAME,
     MOUNTPOINT,
-    attribute('host', 'Host name or address of the server.', { required: true, shapes: 'device' }),
-    attribute('export', 'Exported directory (NFS) or share name (CIFS).', {
-      shapes: 'device',
-      required: true,
-    }),
-    passed('fstype', 'fstype', 'File system type: nfs, nfs4 or cifs.', {
-      default: 'nfs',
-      choices: NETWORK_TYPES,
-    }),
+    attribute('host', { required: true, shapes: 'device' }),
+    attribute('export', { shapes: 'device', required: true }),
+    passed('fstype', 'fstype', { default: 'nfs', choices: NETWORK_TYPES }),
     OPTIONS,
     FORCE_UNMOUNT,
-    attribute('no_unmount', 'Leave the file system mounted when the service stops.', {
-      type: 'boolean',
-      default: 'no',
-    }),
+    attribute('no_unmount', { type: 'boolean', default: 'no' }),
     SELF_FENCE,
     ignored('use_findmnt', 'the monitor reads /proc/mounts'),
   ],

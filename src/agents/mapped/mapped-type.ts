@@ -9,7 +9,6 @@ export interface MappedType {
   readonly type: string;
   /** The attribute that names a resource. */
   readonly primary: string;
-  readonly summary: string;
   /** The OCF agent, as the `ocf` type takes it: `heartbeat:Filesystem`. */
   readonly agent: string;
   readonly attributes: readonly MappedAttribute[];
@@ -48,14 +47,6 @@ export function parametersOf(table: MappedType, attributes: Attributes, name: st
     if (value !== undefined) parameters[parameter] = value;
   }
   return parameters;
-}
-
-/** All parameters that resources of the type may give to the agent. */
-export function parameterNames(table: MappedType): readonly string[] {
-  const direct = table.attributes.flatMap(({ to }) => to ?? []);
-  return [
-    ...new Set([...Object.keys(table.fixed ?? {}), ...direct, ...Object.keys(table.derived ?? {})]),
-  ].sort();
 }
 
 /** Returns the trimmed value, or undefined if it is absent or empty. */

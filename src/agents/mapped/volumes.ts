@@ -6,36 +6,20 @@ import { given, type MappedType } from './mapped-type.ts';
 
 const MODES = ['tagging', 'system_id', 'lvmlockd', 'clvmd'];
 
-const VOLUME = passed('lv_name', 'lvname', 'Activate only this logical volume.');
-const PARTIAL = flag(
-  'partial_activation',
-  'partial_activation',
-  'Activate the volume group even if a physical volume is missing.',
-  'no',
-);
+const VOLUME = passed('lv_name', 'lvname');
+const PARTIAL = flag('partial_activation', 'partial_activation', 'no');
 
 export const LVM: MappedType = {
   type: 'lvm',
   primary: 'name',
-  summary: 'An LVM volume group or a single logical volume.',
   agent: 'heartbeat:LVM-activate',
   attributes: [
-    attribute('name', 'Name of the resource.', { required: true }),
-    passed('vg_name', 'vgname', 'Name of the volume group.', { required: true }),
+    attribute('name', { required: true }),
+    passed('vg_name', 'vgname', { required: true }),
     VOLUME,
-    passed(
-      'vg_access_mode',
-      'vg_access_mode',
-      'Access control method: tagging, system_id or lvmlockd. With tagging, `volume_list` in lvm.conf excludes other hosts, as under rgmanager.',
-      { default: 'tagging', anyCase: true },
-    ),
-    passed('activation_mode', 'activation_mode', 'Activation mode with lvmlockd: exclusive or shared.', {
-      default: 'exclusive',
-      anyCase: true,
-    }),
-    passed('tag', 'tag', 'Tag that marks the volume group as active, if tagging is used.', {
-      default: 'picket',
-    }),
+    passed('vg_access_mode', 'vg_access_mode', { default: 'tagging', anyCase: true }),
+    passed('activation_mode', 'activation_mode', { default: 'exclusive', anyCase: true }),
+    passed('tag', 'tag', { default: 'picket' }),
     PARTIAL,
     SELF_FENCE,
     NFS_LOCK,
@@ -47,22 +31,13 @@ export const LVM: MappedType = {
 export const CLVM: MappedType = {
   type: 'clvm',
   primary: 'name',
-  summary: 'An LVM volume group or logical volume that several nodes use concurrently.',
   agent: LVM.agent,
   fixed: { vg_access_mode: 'lvmlockd' },
   attributes: [
-    attribute('name', 'Name of the resource.', { required: true }),
-    attribute('vg_name', 'Name of the volume group. Defaults to the resource name.', { shapes: 'vgname' }),
+    attribute('name', { required: true }),
+    attribute('vg_name', { shapes: 'vgname' }),
     VOLUME,
-    passed(
-      'activation_mode',
-      'activation_mode',
-      'Activation mode: shared, or exclusive for one node at a time.',
-      {
-        default: 'shared',
-        choices: ['shared', 'exclusive'],
-      },
-    ),
+    passed('activation_mode', 'activation_mode', { default: 'shared', choices: ['shared', 'exclusive'] }),
     PARTIAL,
     SELF_FENCE,
     NFS_LOCK,

@@ -38,7 +38,6 @@ export function createVmAgent(): Agent {
   return {
     type: 'vm',
     aliases: [],
-    summary: 'A libvirt guest (QEMU/KVM or Xen), with support for live migration.',
     attributes: VM_ATTRIBUTES,
     openAttributes: false,
     review: reviewGuest,

@@ -123,35 +123,6 @@ export interface GuestFinding {
   readonly steps?: readonly Step[];
 }
 
-export function error(text: string, fix: string, stops: GuestFinding['stops'] = 'start'): GuestFinding {
-  return { severity: 'error', stops, text, fix };
-}
-
-export function warning(stops: GuestFinding['stops'], text: string, fix: string): GuestFinding {
-  return { severity: 'warning', stops, text, fix };
-}
-
-export function asWarning(finding: GuestFinding): GuestFinding {
-  return { ...finding, severity: 'warning' };
-}
-
-/** Compares the UUID of a host's own guest with that of the guest that it would have to define. */
-export function nameConflicts(own: string | undefined, wanted: string | undefined): readonly GuestFinding[] {
-  if (!own || !wanted || own === wanted) return [];
-  const text = `a different guest on that node has the same name (UUID ${own} instead of ${wanted})`;
-  return [error(text, 'rename one of them with virsh domrename, or remove it with virsh undefine')];
-}
-
-export function unverified(what: string, why: string): GuestFinding {
-  const fix = 'correct the cause on this host, then repeat the check with picket doctor';
-  return { ...warning('start', `cannot check ${what}: ${why}`, fix), unknown: true };
-}
-
-/** Returns the reason if the node could not check the guest at all. `starts` is then false, but proves nothing. */
-export function whyUnchecked({ findings }: GuestNode): string | undefined {
-  return findings.find(({ severity, unknown }) => unknown && severity === 'error')?.text;
-}
-
 /** A guest of the cluster. */
 export interface GuestReport {
   readonly name: string;

@@ -13,7 +13,7 @@ import { ReportAnswer } from './report.ts';
 import { stepResult } from './rolling.ts';
 import { type Infer, list, object, type Schema, text } from './schema.ts';
 import { Explanation } from './shared-status.ts';
-import { ShutdownPlan } from './shutdown.ts';
+import { ShutdownPlan } from './shutdown-plan.ts';
 import * as status from './status.ts';
 import { ClusterLinks, RevokeResult } from './web-links.ts';
 

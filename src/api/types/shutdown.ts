@@ -1,6 +1,6 @@
-/** The request and the plan of `picket shutdown`. */
+/** The request of `picket shutdown`. */
 import { discardDeleted, operatorName } from './commands.ts';
-import { count, type Fields, flag, type Infer, list, nullable, object, optional, text } from './schema.ts';
+import { count, type Fields, flag, optional } from './schema.ts';
 
 export type ShutdownCommand = Fields<typeof shutdownFields>;
 export const shutdownFields = {
@@ -10,15 +10,3 @@ export const shutdownFields = {
   wait: optional(flag('Respond only when this daemon is about to exit, or the shutdown needs an operator')),
   force: discardDeleted,
 };
-
-export type ShutdownPlan = Infer<typeof ShutdownPlan>;
-export const ShutdownPlan = object({
-  nodes: list(text(), 'Nodes that take part'),
-  stops: list(
-    list(object({ service: text(), node: text() })),
-    'Groups that stop concurrently, in stop order',
-  ),
-  warnings: list(text(), 'What would not stop, or would not start again automatically'),
-  refusal: nullable(text('Why the shutdown would be refused')),
-  dataLoss: optional(text('Why the shutdown requires `force` or `within`')),
-});

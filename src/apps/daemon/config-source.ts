@@ -2,7 +2,7 @@
 import { chmod } from 'node:fs/promises';
 import { type Files, HostError, type Log } from '#src/base/ports.ts';
 import { decodeText } from '#src/base/xml/decode.ts';
-import { withVersion } from '#src/base/xml/edit.ts';
+import { withVersion } from '#src/base/xml/version.ts';
 import { type ConfigStore, createConfigStore } from '#src/cluster/base/config-store.ts';
 import type { Configuration, ConfigurationSource, ReadFile } from '#src/cluster/base/configuration.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';

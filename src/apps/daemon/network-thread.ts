@@ -1,6 +1,6 @@
 /** The worker thread that reads the network state. See network-watch.ts. */
 import { parentPort, workerData } from 'node:worker_threads';
-import { type Network, readNetwork, withCurrentCarriers } from '#src/host/kernel.ts';
+import { type Network, readCarrier, readNetwork } from '#src/host/kernel.ts';
 import { keepHeapSmall } from './small-heap.ts';
 
 /** A lost carrier must be known before the peer is declared dead, because it decides the fence race. */
@@ -20,4 +20,12 @@ keepHeapSmall();
 
 function textOf({ interfaceOf, routes, states }: Network): string {
   return JSON.stringify([[...interfaceOf], routes, [...states]]);
+}
+
+/** Updates only the carrier states of a snapshot. Blocks like {@link readNetwork}. */
+function withCurrentCarriers(network: Network): Network {
+  const states = [...network.states].map(
+    ([name, { mtu }]) => [name, { carrier: readCarrier(name), mtu }] as const,
+  );
+  return { ...network, states: new Map(states) };
 }

@@ -1,7 +1,7 @@
 /** Reads and changes the attributes of one element in the text of a cluster.xml. */
-import type { Edit } from './edit.ts';
 import type { ElementPlace } from './places.ts';
 import { readTree } from './tree.ts';
+import type { Edit } from './version.ts';
 
 const ATTRIBUTE = /\s+([\w:.-]+)\s*=\s*(?:"[^"]*"|'[^']*')/g;
 

@@ -1,12 +1,6 @@
 /** Edits the text of a cluster.xml while preserving its comments, order and formatting. */
 import { type ElementPlace, elementPlaces } from './places.ts';
-
-/** Replaces `remove` characters, starting at `at`. */
-export interface Edit {
-  readonly at: number;
-  readonly remove: number;
-  readonly insert: string;
-}
+import { apply, type Edit, versionEdit } from './version.ts';
 
 export interface EditedText {
   readonly text: string;
@@ -31,25 +25,6 @@ export function editCluster(
   if ('problem' in found) return found;
   const all = [version, ...found].toSorted((one, other) => one.at - other.at);
   return { text: bom + apply(body, all), diff: diffOf(body, all) };
-}
-
-/** The text with its config_version set to `version`; undefined when it has none. */
-export function withVersion(text: string, version: number): string | undefined {
-  const bom = text.startsWith('\uFEFF') ? '\uFEFF' : '';
-  const body = text.slice(bom.length);
-  const edit = versionEdit(body, elementPlaces(body, true), version);
-  return edit === undefined ? undefined : bom + apply(body, [edit]);
-}
-
-/** Sets config_version: to `version`, or else to the next number. */
-function versionEdit(text: string, places: readonly ElementPlace[], version?: number): Edit | undefined {
-  const cluster = places.find(({ path }) => path.length === 1);
-  if (cluster === undefined) return undefined;
-  const tag = text.slice(cluster.start, cluster.inside);
-  const match = /(\sconfig_version\s*=\s*["']\s*)(\d{1,15})\s*["']/.exec(tag);
-  if (match?.[1] === undefined || match[2] === undefined) return undefined;
-  const at = cluster.start + match.index + match[1].length;
-  return { at, remove: match[2].length, insert: String(version ?? Number(match[2]) + 1) };
 }
 
 /**
@@ -127,16 +102,6 @@ function indentAt(text: string, index: number | undefined): string | undefined {
   if (index === undefined) return undefined;
   const before = text.slice(text.lastIndexOf('\n', index - 1) + 1, index);
   return /^[ \t]*$/.test(before) ? before : undefined;
-}
-
-function apply(text: string, edits: readonly Edit[]): string {
-  let result = '';
-  let from = 0;
-  for (const { at, remove, insert } of edits) {
-    result += text.slice(from, at) + insert;
-    from = at + remove;
-  }
-  return result + text.slice(from);
 }
 
 /** The lines that an edit touches, before and after. */

@@ -1,5 +1,5 @@
 /** Keeps each writable disk to one user (S1): when the configuration changes, at each start, and in libvirt's hook. */
-import { error, type GuestFinding } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import type { GuestVerdict } from '#src/api/types/guest-results.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { startSlices } from '#src/base/time-slices.ts';
@@ -22,6 +22,7 @@ import {
   refusalText,
 } from '#src/preflight/disks/conflicts.ts';
 import { createDiskIdentities, type DiskIdentities } from '#src/preflight/disks/identity.ts';
+import { error } from '#src/preflight/guests/findings.ts';
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { admit, guardDisks } from './admission.ts';
 import { createLocalUsers } from './local-users.ts';

@@ -77,12 +77,6 @@ export function paceOf(config: ClusterConfig, ledger: Ledger): Pace {
   };
 }
 
-/** Returns the pace of a race in which both nodes run this version of Picket with this configuration. */
-export function expectedPace(config: ClusterConfig, ledger: Ledger): Pace {
-  const pace = paceOf(config, ledger);
-  return { ...pace, peerChecksAhead: pace.checksAhead === true };
-}
-
 function skewOf({ keepalive }: HeartbeatConfig): Millis {
   return 2 * keepalive;
 }

@@ -2,7 +2,7 @@
  * Compares a guest's disks and passed-through devices on this host with those that it had when it last ran. Only a
  * proven difference is reported, so a device that is missing, slow or without an identifier prevents nothing.
  */
-import { error, type GuestFinding, type GuestFit, warning } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding, GuestFit } from '#src/api/types/guest-checks.ts';
 import {
   type Clock,
   type Commands,
@@ -37,6 +37,7 @@ import {
 } from '#src/preflight/disks/fingerprint.ts';
 import { groupIdentifier } from '#src/preflight/disks/group-uuids.ts';
 import type { DiskIdentities } from '#src/preflight/disks/identity.ts';
+import { error, warning } from '#src/preflight/guests/findings.ts';
 import {
   diskDevice,
   type HostDevice,

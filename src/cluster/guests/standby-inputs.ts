@@ -1,10 +1,10 @@
 /** Provides what the standby checks (reporting/trials) need from the core. They fetch it, so the core never waits for them. */
-import { nameConflicts } from '#src/api/types/guest-checks.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import type { ResourcesInUse, StandbyInput, SyncRound } from '#src/cluster/reporter/standby.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { exclusiveResources } from '#src/libvirt/exclusive-resources.ts';
 import type { Ledger } from '#src/membership/types.ts';
+import { nameConflicts } from '#src/preflight/guests/findings.ts';
 import type { DeviceCheck } from './device-check.ts';
 import type { TextStore } from './text-store.ts';
 

@@ -1,5 +1,4 @@
 /** Nodes that are alive but cannot write their ledger, usually because the disk is full. They prevent a view from forming. */
-import type { Millis } from '#src/base/ports.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -15,7 +14,7 @@ export interface UnstoredInput {
   readonly unstored?: string | undefined;
 }
 
-function unstored({
+export function unstored({
   config,
   self,
   peers,
@@ -26,13 +25,6 @@ function unstored({
     const why = id === self ? own : isHeard(peer?.state) ? peer?.heartbeat?.unstored : undefined;
     return why === undefined ? [] : [[name, why] as const];
   });
-}
-
-/** The waits while no view is active. */
-export function agreementWaits(input: UnstoredInput, since: Millis): readonly Condition[] {
-  const full = unstored(input);
-  if (full.length === 0) return [condition('view.agreeing', { since })];
-  return full.map(([node, cause]) => condition('view.write-failed', { node, cause, since }));
 }
 
 export function unstoredWarnings(input: UnstoredInput): readonly Condition[] {

@@ -2,7 +2,6 @@
  * Identifies the failover that a node's absence belongs to, normally by the ID of its fence. If an operator confirmed
  * the node down before any view had lost it, there is no fence, and the ID comes from the view that recorded that.
  */
-import type { Millis } from '#src/base/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { fenceEpoch, fenceId, lastFenceFacts } from './records.ts';
@@ -20,18 +19,4 @@ export function confirmedFailover(node: NodeId, ledger: Ledger): string | undefi
   const isProof =
     last !== undefined && (last.record.ended === null || fenceEpoch(last.id) >= stamp.epoch.number);
   return isProof ? undefined : fenceId(stamp.epoch.number, node);
-}
-
-/** Like {@link confirmedFailover}, but also for a node that has rejoined. `at` is the wall-clock confirmation time. */
-export function lastConfirmation(
-  node: NodeId,
-  ledger: Ledger,
-): { readonly id: string; readonly at: Millis } | undefined {
-  const { standing, since, before } = nodeRecord(ledger, node);
-  const id = confirmedFailover(node, ledger);
-  if (id !== undefined) return { id, at: since };
-  if (standing !== 'member' || before?.standing !== 'fenced') return undefined;
-  const last = lastFenceFacts(ledger, node);
-  const isProof = last !== undefined && fenceEpoch(last.id) >= before.epoch;
-  return isProof ? undefined : { id: fenceId(before.epoch, node), at: before.since };
 }

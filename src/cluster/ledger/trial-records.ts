@@ -7,7 +7,7 @@ import { type Infer, list, number, object, optional, text } from '#src/api/types
 import { trialFields } from '#src/api/types/shared-status.ts';
 import { kindOfSchema } from '#src/cluster/base/validation.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
-import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
+import type { Ledger, Member, NodeId } from '#src/membership/types.ts';
 
 export type GuestTrial = Infer<typeof GuestTrial>;
 export const GuestTrial = object({
@@ -39,12 +39,4 @@ export function lastTrials(ledger: Ledger, node: NodeId): TrialsRecord | undefin
 export function trialsOf(ledger: Ledger, { id, incarnation }: Member): readonly GuestTrial[] | undefined {
   const record = lastTrials(ledger, id);
   return record !== undefined && sameIncarnation(record.incarnation, incarnation) ? record.guests : undefined;
-}
-
-/** The results of each member. */
-export function clusterTrials(
-  ledger: Ledger,
-  view: View | undefined,
-): ReadonlyMap<NodeId, readonly GuestTrial[]> {
-  return new Map(view?.members.map((member) => [member.id, trialsOf(ledger, member) ?? []]));
 }

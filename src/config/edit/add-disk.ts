@@ -1,7 +1,8 @@
 /** Adds the storage of another disk to a guest's service in the text of a cluster.xml, so that nothing restarts. */
 import { attributesOf, escaped } from '#src/base/xml/attributes.ts';
-import { type Edit, type EditedText, editCluster, insertionBefore } from '#src/base/xml/edit.ts';
+import { type EditedText, editCluster, insertionBefore } from '#src/base/xml/edit.ts';
 import type { ElementPlace } from '#src/base/xml/places.ts';
+import type { Edit } from '#src/base/xml/version.ts';
 
 export interface DiskStorage {
   /** The resources that activate the disk. */

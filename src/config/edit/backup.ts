@@ -1,8 +1,9 @@
 /** Writes the backup schedule into the text of a cluster.xml, preserving the rest. */
 import { sameJson } from '#src/base/json.ts';
 import { attributeEdit, attributesOf, escaped } from '#src/base/xml/attributes.ts';
-import { type Edit, type EditedText, editCluster, insertionAfter, removal } from '#src/base/xml/edit.ts';
+import { type EditedText, editCluster, insertionAfter, removal } from '#src/base/xml/edit.ts';
 import type { ElementPlace } from '#src/base/xml/places.ts';
+import type { Edit } from '#src/base/xml/version.ts';
 import { BACKUP_SETTING_NAMES, omittedGuests } from '../backup.ts';
 import { BACKUP_DEFAULTS } from '../grammar/backup.ts';
 import type { BackupConfig, ClusterConfig } from '../model.ts';

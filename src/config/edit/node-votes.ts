@@ -1,7 +1,8 @@
 /** Sets the attribute `votes` of nodes in the text of a cluster.xml. */
 import { attributeEdit, attributesOf } from '#src/base/xml/attributes.ts';
-import { type Edit, editCluster } from '#src/base/xml/edit.ts';
+import { editCluster } from '#src/base/xml/edit.ts';
 import type { ElementPlace } from '#src/base/xml/places.ts';
+import type { Edit } from '#src/base/xml/version.ts';
 import { isSameNode } from '../node-names.ts';
 
 /** Gives each of the nodes the default of one vote, or none. */

@@ -1,5 +1,6 @@
 /** Moves `role="replication"` to another `<link>` in the text of a cluster.xml. */
-import { type Edit, type EditedText, editCluster } from '#src/base/xml/edit.ts';
+import { type EditedText, editCluster } from '#src/base/xml/edit.ts';
+import type { Edit } from '#src/base/xml/version.ts';
 
 const ATTRIBUTE = /\s+([\w:.-]+)\s*=\s*(?:"([^"]*)"|'([^']*)')/g;
 

@@ -1,7 +1,7 @@
 /** Sets the attribute `nodes` of services in the text of a cluster.xml. */
 import { attributeEdit, attributesOf } from '#src/base/xml/attributes.ts';
-import type { Edit } from '#src/base/xml/edit.ts';
 import type { ElementPlace } from '#src/base/xml/places.ts';
+import type { Edit } from '#src/base/xml/version.ts';
 
 /** The names of the nodes, by the ID of the service. */
 export type ServiceNodes = ReadonlyMap<string, readonly string[]>;

@@ -12,7 +12,7 @@ const agents = (names: string): readonly string[] => names.split(' ').map((name)
 
 /** Agents that need the host's power, in addition to those that CONTROLLER matches. */
 const IN_HOST = agents('alom amt amt_ws ironic kdump');
-const PDUS = agents(
+export const PDUS = agents(
   'apc apc_snmp baytech cdu cyberpower_ssh eaton_snmp eaton_ssh emerson eps ipdu lindypdu netio raritan raritan_px3 rps10 tripplite_snmp wti',
 );
 const ENCLOSURES = agents(
@@ -26,11 +26,6 @@ const SHARED_DISK = agents('sanlock sbd');
 const INDEPENDENT: ReadonlySet<string> = new Set([...PDUS, ...ENCLOSURES, ...HYPERVISORS, ...SHARED_DISK]);
 /** With one of these attributes, fence_drac5 addresses a blade through its enclosure. */
 const BLADE_ATTRIBUTES = ['module_name', 'plug', 'port'];
-
-/** Whether the agent switches an outlet, whose state is independent of the host's. */
-export function isPdu(agent: string): boolean {
-  return PDUS.includes(programOf(agent));
-}
 
 export function powerSource({ agent, attributes }: Pick<FenceDevice, 'agent' | 'attributes'>): PowerSource {
   const program = programOf(agent);

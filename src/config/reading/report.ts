@@ -19,18 +19,6 @@ export function formatProblem(problem: ConfigProblem): string {
   return `${file}:${line}:${column}: ${severity}: ${message}${hint === undefined ? '' : ` (${hint})`}`;
 }
 
-/** `2 errors, 1 warning`, or `no problems`. */
-export function countProblems(problems: readonly ConfigProblem[]): string {
-  const errors = problems.filter((problem) => problem.severity === 'error').length;
-  const warnings = problems.length - errors;
-  const parts = [count(errors, 'error'), count(warnings, 'warning')].filter((part) => part !== '');
-  return parts.length === 0 ? 'no problems' : parts.join(', ');
-}
-
-function count(number: number, noun: string): string {
-  return number === 0 ? '' : `${number} ${noun}${number === 1 ? '' : 's'}`;
-}
-
 /** Lists the problems of several hosts. Identical lines are merged because most hosts in a cluster are alike. */
 export function findingLines(
   checks: readonly { readonly node: string; readonly problems: readonly ConfigProblem[] | null }[],

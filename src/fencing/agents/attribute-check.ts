@@ -15,7 +15,8 @@ import {
   withCurrentNames,
 } from '#src/fencing/drivers/attributes.ts';
 import { isBuiltIn } from '#src/fencing/drivers/select.ts';
-import { type AgentMetadata, type AgentParameter, type ParameterNames, parameterNames } from './metadata.ts';
+import type { AgentMetadata, AgentParameter } from './metadata.ts';
+import { type ParameterNames, parameterNames } from './parameter-names.ts';
 
 /** Attributes that Picket reads itself: `agent` and `name` in `<fencedevice>`, and the others in any element. */
 const PICKET_ATTRIBUTES: ReadonlySet<string> = new Set(['name', 'agent', 'action', 'option', 'timeout']);

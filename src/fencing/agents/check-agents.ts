@@ -11,8 +11,9 @@ import { logAnswer, type ProgramPorts } from '#src/fencing/drivers/driver.ts';
 import { driverOf, isBuiltIn } from '#src/fencing/drivers/select.ts';
 import { checkAttributes, givenValue } from './attribute-check.ts';
 import { type AgentDescription, describeAgent } from './catalog.ts';
-import { type AgentMetadata, parameterNames } from './metadata.ts';
+import type { AgentMetadata } from './metadata.ts';
 import { installHint, neededPrograms, programHint, usesLibrary } from './packages.ts';
+import { parameterNames } from './parameter-names.ts';
 
 export interface AgentCheckPorts extends ProgramPorts {
   /** Whether a file exists on this host. */

@@ -1,7 +1,8 @@
 /** Detects md arrays that the host may have assembled from a guest's disk. Repairing one would write to that disk. */
 import { type Files, readTextOrEmpty } from '#src/base/ports.ts';
 import { backingStacks } from '#src/drbd/holders.ts';
-import { type AskPorts, askForPartialOutput } from '#src/preflight/ask-host.ts';
+import type { AskPorts } from '#src/preflight/ask-host.ts';
+import { askForPartialOutput } from '../ask-outcome.ts';
 
 type Ports = AskPorts & { readonly files: Pick<Files, 'read'> };
 

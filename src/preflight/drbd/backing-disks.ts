@@ -3,10 +3,12 @@ import type { BackingDisk } from '#src/api/types/host-facts.ts';
 import { type LinkSpeedPorts, linkSpeedTo } from '#src/base/link-speed.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import { blockSizeOf, type DrbdDefinition, parseDefinitions, valuesOf } from '#src/drbd/definitions.ts';
+import { type DrbdDefinition, parseDefinitions, valuesOf } from '#src/drbd/definitions.ts';
+import { blockSizeOf } from '#src/drbd/options.ts';
 import { hasLongPeerTimeout } from '#src/drbd/peer-timeout.ts';
 import { resyncLimit } from '#src/drbd/resync-rate.ts';
-import { type AskPorts, ask, askAsRoot, askForPartialOutput } from '#src/preflight/ask-host.ts';
+import { type AskPorts, ask, askAsRoot } from '#src/preflight/ask-host.ts';
+import { askForPartialOutput } from '../ask-outcome.ts';
 
 /** Omits the disks that cannot be opened. Never rejects. */
 export async function backingDisksHere(

@@ -1,5 +1,6 @@
 /** Finds DRBD settings that let data diverge, discard data, or promote a node without Picket. */
-import { type DrbdDefinition, setOption, valuesOf } from '#src/drbd/definitions.ts';
+import { type DrbdDefinition, valuesOf } from '#src/drbd/definitions.ts';
+import { setOption } from '#src/drbd/options.ts';
 import { type Complaint, error, warning } from '../requirements.ts';
 import type { DrbdUse } from './use.ts';
 

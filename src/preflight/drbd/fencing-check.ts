@@ -2,7 +2,8 @@
 import { formatDuration } from '#src/base/duration.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { peerGrace } from '#src/config/membership/peer-grace.ts';
-import { type DrbdDefinition, setOption, valuesOf } from '#src/drbd/definitions.ts';
+import { type DrbdDefinition, valuesOf } from '#src/drbd/definitions.ts';
+import { setOption } from '#src/drbd/options.ts';
 import { firstProgram } from '../command-line.ts';
 import { type Complaint, error, warning } from '../requirements.ts';
 import type { DrbdUse } from './use.ts';

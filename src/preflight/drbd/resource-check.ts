@@ -9,10 +9,10 @@ import {
   hasCopy,
   nodesMeant,
   parseDefinitions,
-  setOption,
   valuesOf,
 } from '#src/drbd/definitions.ts';
-import { type AskPorts, ask, askAsRoot, askDistribution, runAsRoot } from '#src/preflight/ask-host.ts';
+import { setOption } from '#src/drbd/options.ts';
+import { type AskPorts, ask, askAsRoot } from '#src/preflight/ask-host.ts';
 import { firstProgram } from '#src/preflight/command-line.ts';
 import { LIST_ADDRESSES, type LinkUses, parseLinkUses } from '#src/preflight/link-use.ts';
 import { inspectPaths } from '#src/preflight/paths.ts';
@@ -23,7 +23,8 @@ import {
   type UnmetRequirement,
   warning,
 } from '#src/preflight/requirements.ts';
-import { isActive, unitStates } from '#src/preflight/unit-states.ts';
+import { askDistribution, runAsRoot } from '../ask-outcome.ts';
+import { isActive, unitStates } from '../other-units.ts';
 import { dataComplaints } from './data-check.ts';
 import { fencingComplaints, HANDLERS } from './fencing-check.ts';
 import { hostComplaints } from './hosts-check.ts';

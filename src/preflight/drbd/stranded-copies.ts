@@ -32,7 +32,7 @@ export function resourcesOf(services: readonly ServiceConfig[]): readonly string
     .flatMap(({ type, attributes }) => attributes[type === 'drbd' ? 'resource' : 'drbd_resource'] ?? []);
 }
 
-function managedCopies(definition: DrbdDefinition, used: readonly string[]): readonly DrbdHost[] {
+export function managedCopies(definition: DrbdDefinition, used: readonly string[]): readonly DrbdHost[] {
   // A disk that is attached to no guest is not in cluster.xml.
   const isManaged =
     used.includes(definition.name) ||
@@ -40,16 +40,9 @@ function managedCopies(definition: DrbdDefinition, used: readonly string[]): rea
   return isManaged ? definition.hosts.filter(hasCopy) : [];
 }
 
-function nodesAt(host: DrbdHost, { nodes }: ClusterConfig): readonly string[] {
+export function nodesAt(host: DrbdHost, { nodes }: ClusterConfig): readonly string[] {
   const all = nodes.map(({ name, addresses }) => ({ name, ips: addresses.map(({ ip }) => ip), runs: true }));
   return nodesMeant(host, all).map(({ name }) => name);
-}
-
-/** The result is empty for a resource that has nothing to do with Picket. */
-export function strandedCopies(definition: DrbdDefinition, config: ClusterConfig): readonly DrbdHost[] {
-  return managedCopies(definition, resourcesOf(config.services)).filter(
-    (host) => nodesAt(host, config).length === 0,
-  );
 }
 
 /** The DRBD resources that the node's services need, and whose hosts are unknown for lack of a definition. */

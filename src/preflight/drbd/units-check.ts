@@ -1,7 +1,8 @@
 /** Finds systemd units that bring up DRBD, promote it or start guests without Picket. */
 
+import { isActive, systemctl } from '../other-units.ts';
 import { type Complaint, warning } from '../requirements.ts';
-import { isActive, isEnabled, systemctl, type UnitProperties } from '../unit-states.ts';
+import { isEnabled, type UnitProperties } from '../unit-states.ts';
 import { guestStarter } from '../units.ts';
 
 /** How each unit conflicts with Picket. */

@@ -1,11 +1,13 @@
 /** Checks the files that a guest's disk images are based on. It reads only headers, and takes no lock. */
-import { error, type GuestFinding, type HostDisk, unverified } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding, HostDisk } from '#src/api/types/guest-checks.ts';
 import { descendants, find, type XmlNode } from '#src/base/xml/tree.ts';
 import { diskOf } from '#src/libvirt/domain-xml.ts';
 import { runScript } from '#src/libvirt/shell.ts';
 import { QUERY_MS } from '#src/libvirt/virsh.ts';
 import type { HostPorts } from './disk-check.ts';
+import { error } from './findings.ts';
 import type { Inspected } from './host-resources.ts';
+import { unverified } from './unverified.ts';
 
 /**
  * Prints each file of the chain, and whether it exists. The arguments are the image and its declared backing files, and

@@ -1,11 +1,6 @@
 /** Compares what two hosts report about a guest. verdict.ts decides what the differences mean. */
-import {
-  error,
-  type GuestFinding,
-  type GuestFit,
-  type HostDisk,
-  warning,
-} from '#src/api/types/guest-checks.ts';
+import type { GuestFinding, GuestFit, HostDisk } from '#src/api/types/guest-checks.ts';
+import { error, warning } from './findings.ts';
 
 /** Compares the guest's disks and the CPU on two hosts. */
 export function compareHosts(own: GuestFit, first: GuestFit, reference: string): readonly GuestFinding[] {

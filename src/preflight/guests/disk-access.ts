@@ -2,11 +2,13 @@
  * Checks that QEMU's user may open a guest's disks, without opening them. With `dynamic_ownership`, libvirt gives each
  * file to that user at the start. It never changes a directory or a mode, and it ignores a refused chown(2).
  */
-import { error, type GuestFinding, unverified } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import { find, type XmlNode } from '#src/base/xml/tree.ts';
 import { runScript } from '#src/libvirt/shell.ts';
 import { QUERY_MS } from '#src/libvirt/virsh.ts';
 import type { HostPorts } from './disk-check.ts';
+import { error } from './findings.ts';
+import { unverified } from './unverified.ts';
 
 /**
  * The arguments are pairs of an access (`r` or `w`) and a path. libvirt gives its own directory to QEMU's user. Root can

@@ -3,13 +3,15 @@
  * two hosts, so disks are identified by their LUN, logical volume or DRBD resource.
  */
 
-import { error, type GuestFinding, type HostDisk, unverified } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding, HostDisk } from '#src/api/types/guest-checks.ts';
 import type { Commands, Files, HostError, Millis } from '#src/base/ports.ts';
 import type { DomainDefinition, DomainDisk } from '#src/libvirt/domain-xml.ts';
 import { MEDIA_DIRECTORY } from '#src/libvirt/host-paths.ts';
 import { lockKindOn, SHARED } from '#src/libvirt/image-locks.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import { isOnVolume } from '../provided.ts';
+import { error } from './findings.ts';
+import { unverified } from './unverified.ts';
 
 export interface HostPorts {
   readonly commands: Pick<Commands, 'run'>;

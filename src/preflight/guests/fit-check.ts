@@ -1,15 +1,14 @@
 /** Checks whether this host has the disks, files, networks and memory that a guest needs. */
-import {
-  error,
-  type FitQuestion,
-  type GuestFinding,
-  unverified,
-  warning,
-} from '#src/api/types/guest-checks.ts';
-import { readTree, type XmlNode } from '#src/base/xml/tree.ts';
+import type { FitQuestion, GuestFinding } from '#src/api/types/guest-checks.ts';
+import { find, readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
-import { unmonitoredNetworks } from '#src/libvirt/guest-interfaces.ts';
+import {
+  attributeOf,
+  domainInterfaces,
+  interfaceOfNetwork,
+  isOpenVswitch,
+} from '#src/libvirt/guest-interfaces.ts';
 import { hostUri, isXenHost } from '#src/libvirt/host-uri.ts';
 import { runScript } from '#src/libvirt/shell.ts';
 import { QUERY_MS, type Virsh } from '#src/libvirt/virsh.ts';
@@ -23,10 +22,12 @@ import { inspectBackingFiles } from './backing-files.ts';
 import { configuredRoutes } from './connection.ts';
 import { accessFindings } from './disk-access.ts';
 import { type DisksHere, disksHere, type HostPorts } from './disk-check.ts';
+import { error, warning } from './findings.ts';
 import { stateFindings } from './host-bound-state.ts';
 import { readOnlyPaths } from './host-obstacles.ts';
 import { type Inspected, inspectResources } from './host-resources.ts';
 import { HOW_TO_EDIT } from './trial-errors.ts';
+import { unverified } from './unverified.ts';
 
 export interface StandbyFit extends Pick<DisksHere, 'disks' | 'writable'> {
   readonly findings: readonly GuestFinding[];
@@ -304,4 +305,18 @@ export async function withMissingMounts(
     ...[...mounts].map(({ message, fix }) => ({ ...error(message, fix.text), steps: fix.steps })),
     ...findings.filter((finding) => !missing.some(([path]) => isAbout(finding, path))),
   ];
+}
+
+/** The networks whose carrier and traffic Picket cannot check: Open vSwitch, pools of interfaces, NAT and routing. */
+export async function unmonitoredNetworks(xml: string, virsh: Virsh): Promise<readonly string[]> {
+  const names = find(readTree(xml), 'devices', 'interface')
+    .filter(isOpenVswitch)
+    .flatMap((nic) => attributeOf(nic, 'source', 'network') ?? attributeOf(nic, 'source', 'bridge') ?? []);
+  for (const network of domainInterfaces(xml).networks) {
+    const answer = await virsh(['net-dumpxml', '--network', network]);
+    if (answer.kind !== 'done') continue;
+    const isRouted = /<forward [^>]*mode='(?:nat|route|open)'/.test(answer.stdout);
+    if (isRouted || interfaceOfNetwork(answer.stdout) === undefined) names.push(network);
+  }
+  return [...new Set(names)];
 }

@@ -1,10 +1,12 @@
 /** Finds state that a guest keeps outside its disks and that Picket cannot copy between hosts. */
-import { error, type GuestFinding, unverified } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import type { DomainDefinition } from '#src/libvirt/domain-xml.ts';
 import { runScript } from '#src/libvirt/shell.ts';
 import { QUERY_MS, type Virsh } from '#src/libvirt/virsh.ts';
 import { isLibvirtState } from '#src/preflight/guests/firmware-state.ts';
 import type { HostPorts } from './disk-check.ts';
+import { error } from './findings.ts';
+import { unverified } from './unverified.ts';
 
 /** Finds the state that the guest would lack on this host. Never rejects. */
 export async function stateFindings(

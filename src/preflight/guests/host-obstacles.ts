@@ -1,8 +1,10 @@
 /** Finds obstacles to a guest's start that no trial start meets. They are read from /proc, so every check can include them. */
 import { mountOf, readMounts } from '#src/agents/mapped/mount-table.ts';
-import { error, type GuestFinding, unverified } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import { type Files, readText } from '#src/base/ports.ts';
 import { exclusiveResources } from '#src/libvirt/exclusive-resources.ts';
+import { error } from './findings.ts';
+import { unverified } from './unverified.ts';
 
 /** After an error, ext4 in Linux 6.15 and later keeps `rw` and adds one of the other options. */
 const READ_ONLY = ['ro', 'emergency_ro', 'shutdown'];

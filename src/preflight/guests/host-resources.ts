@@ -1,5 +1,5 @@
 /** Checks what a stand-in must not take and what has no fixed path: USB devices, huge pages, swtpm and addresses. */
-import { error, type GuestFinding, unverified } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import { canonicalIp } from '#src/base/address.ts';
 import { readTextOrEmpty } from '#src/base/ports.ts';
 import { find, type XmlNode } from '#src/base/xml/tree.ts';
@@ -9,6 +9,8 @@ import { ask } from '../ask-host.ts';
 import { inspectPaths } from '../paths.ts';
 import type { Provided } from '../provided.ts';
 import type { HostPorts } from './disk-check.ts';
+import { error } from './findings.ts';
+import { unverified } from './unverified.ts';
 
 export interface Inspected {
   readonly findings: readonly GuestFinding[];

@@ -1,9 +1,9 @@
 /** Observes what decides whether QEMU can open a path, with the same few processes for any number of guests. */
 import { mountOf, readMounts } from '#src/agents/mapped/mount-table.ts';
 import type { Files } from '#src/base/ports.ts';
-import { askForPartialOutput } from '#src/preflight/ask-host.ts';
 import type { HostPorts } from '#src/preflight/guests/disk-check.ts';
 import { inspectPaths } from '#src/preflight/paths.ts';
+import { askForPartialOutput } from '../ask-outcome.ts';
 
 /** NFS caches attributes for up to a minute. Only GNU coreutils 8.32 and later can bypass that cache. */
 const STAT = `stat --cached=never -Lc '%u:%g:%a %n' -- "$@" || stat -Lc '%u:%g:%a %n' -- "$@"`;

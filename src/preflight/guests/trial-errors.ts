@@ -1,9 +1,10 @@
 /** Explains why libvirt refused a stand-in, and whether the guest itself would fail too. */
-import { error, type GuestFinding } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import { loadModule } from '#src/conditions/kernel-modules.ts';
 import { REFUSAL, type Refusal } from '#src/libvirt/refusal.ts';
 import { SCRATCH, STAND_IN } from '#src/libvirt/stand-in-name.ts';
 import { lastError } from '#src/libvirt/virsh-errors.ts';
+import { error } from './findings.ts';
 
 export type TrialFailure =
   | { readonly kind: 'failed'; readonly findings: readonly GuestFinding[] }

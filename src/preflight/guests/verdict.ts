@@ -2,24 +2,22 @@
  * Derives where a guest can start and migrate, whether it is managed or not. If a node publishes its findings about the
  * guest, only those and the faults of the migrations are errors, so the verdict agrees with the status.
  */
-import {
-  asWarning,
-  error,
-  type GuestFinding,
-  type GuestFit,
-  type GuestNode,
-  type GuestReport,
-  type HostDisk,
-  type HostFits,
-  type HostGuest,
-  type HostGuests,
-  nameConflicts,
-  warning,
+import type {
+  GuestFinding,
+  GuestFit,
+  GuestNode,
+  GuestReport,
+  HostDisk,
+  HostFits,
+  HostGuest,
+  HostGuests,
 } from '#src/api/types/guest-checks.ts';
 import { nearest } from '#src/base/suggest.ts';
 import { commonCpuRemedy, lacksFeatures } from '#src/conditions/cpu-text.ts';
 import { compareHosts } from './comparison.ts';
 import { connectionFault } from './connection.ts';
+import { error, nameConflicts, warning } from './findings.ts';
+import { asWarning } from './unverified.ts';
 
 /** The guests of one node, or `problem` if it did not respond. */
 export interface NodeGuests extends HostGuests, Pick<NodeFits, 'absence'> {

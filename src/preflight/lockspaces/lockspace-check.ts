@@ -5,16 +5,12 @@
 
 import { countJournals, readSuperblock, whyNotOurs } from '#src/agents/mapped/gfs2.ts';
 import { installCommand } from '#src/conditions/packages.ts';
-import { type AskPorts, askAsRoot, askDistribution, runAsRoot } from '#src/preflight/ask-host.ts';
+import { type AskPorts, askAsRoot } from '#src/preflight/ask-host.ts';
 import { inspectPaths } from '#src/preflight/paths.ts';
 import type { Requirement, UnmetRequirement } from '#src/preflight/requirements.ts';
-import {
-  isActive,
-  isEnabled,
-  systemctl,
-  type UnitProperties,
-  unitStates,
-} from '#src/preflight/unit-states.ts';
+import { isEnabled, type UnitProperties } from '#src/preflight/unit-states.ts';
+import { askDistribution, runAsRoot } from '../ask-outcome.ts';
+import { isActive, systemctl, unitStates } from '../other-units.ts';
 import type { Gfs2Use } from './use.ts';
 
 /** Maximum number of file systems to check, because each one requires its own processes. */

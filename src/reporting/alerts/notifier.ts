@@ -10,7 +10,7 @@ import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import type { Code } from '#src/conditions/catalog.ts';
 import { EVENTS, type EventName } from '#src/conditions/events/catalog.ts';
 import { concerns, condition, isCode } from '#src/conditions/full-catalog.ts';
-import { endingText } from '#src/conditions/remedies.ts';
+import { endingText } from '#src/conditions/reported-remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NotifyConfig } from '#src/config/model.ts';
 import { shownUrl } from '#src/config/notify.ts';

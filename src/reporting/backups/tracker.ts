@@ -4,6 +4,7 @@
  */
 import { sameJson } from '#src/base/json.ts';
 import type { Cancel, Millis } from '#src/base/ports.ts';
+import { abridged, oneLine } from '#src/base/safe-text.ts';
 import type { BackupRun, BackupUpdate } from '#src/cluster/base/backup-update.ts';
 import type { ReplyOf } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
@@ -14,7 +15,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import { omittedGuests } from '#src/config/backup.ts';
 import { type HeldGuest, heldGuests } from '#src/config/edit/held-guests.ts';
 import { withDescendants } from '#src/config/resources/order.ts';
-import { publicError, publicTarget } from '#src/config/secrets/backup-credentials.ts';
+import { publicTarget, withoutCredentials } from '#src/config/secrets/backup-credentials.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import type { Part, PartContext } from '../part.ts';
@@ -24,6 +25,10 @@ import { type Backups, readBackups } from './records.ts';
 import { type Activity, activities, applyUpdates, type Services } from './rules.ts';
 import { backupsStatus, backupWarnings } from './status.ts';
 import { storeUpdate } from './store.ts';
+
+const LONGEST_ERROR = 300;
+/** A shorter password would also match ordinary text. */
+const SHORTEST_SECRET = 4;
 
 interface Failure {
   readonly at: Millis;
@@ -232,4 +237,10 @@ const OLDER_COORDINATOR = 'the coordinator runs a version of Picket that does no
 
 function keyOf({ run: { node, boot, pid, startTicks }, guest }: Activity): string {
   return [node, boot, pid, startTicks, guest].join(' ');
+}
+
+export function publicError(error: string, target: string): string {
+  const password = /:\/\/[^:]*:(.*)@/s.exec(target)?.[1] ?? '';
+  const text = password.length < SHORTEST_SECRET ? error : error.replaceAll(password, '***');
+  return abridged(oneLine(withoutCredentials(text)).trim(), LONGEST_ERROR);
 }

@@ -6,7 +6,8 @@
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { TestDelivery } from '#src/api/types/notify.ts';
 import type { ArgumentOf, ReplyOf } from '#src/cluster/base/calls.ts';
-import { shownDestination, targetsOf } from '#src/config/alerts.ts';
+import { shownDestination } from '#src/config/alert-targets.ts';
+import { targetsOf } from '#src/config/alerts.ts';
 import type { Alert } from '#src/reporting/alerts/alert.ts';
 import { deliver, ping } from '#src/reporting/alerts/channels/deliver.ts';
 import type { Delivery } from '#src/reporting/alerts/channels/transport.ts';

@@ -3,13 +3,7 @@
  * members could run them, and add a guest to cluster.xml. Any member can handle them, because they make no decision
  * that belongs in the ledger.
  */
-import {
-  type GuestFinding,
-  type GuestReport,
-  type HostGuest,
-  type HostGuests,
-  warning,
-} from '#src/api/types/guest-checks.ts';
+import type { GuestFinding, GuestReport, HostGuest, HostGuests } from '#src/api/types/guest-checks.ts';
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import type { GuestsResult } from '#src/api/types/guest-results.ts';
 import { waitAtMost } from '#src/base/ports.ts';
@@ -25,6 +19,7 @@ import { startOrder } from '#src/config/resources/order.ts';
 import { ignoredFeatures } from '#src/libvirt/cpu-features.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { devicesHere, type GuestDevices } from '#src/preflight/guests/devices.ts';
+import { warning } from '#src/preflight/guests/findings.ts';
 import { findPeers } from '#src/preflight/guests/fit-check.ts';
 import { asFindings, checkHost } from '#src/preflight/guests/host-check.ts';
 import { guestsHere } from '#src/preflight/guests/inventory.ts';

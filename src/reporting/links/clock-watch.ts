@@ -1,7 +1,7 @@
 /** Compares the other nodes' clocks with the local one, and records when they started to differ. */
 import type { Millis } from '#src/base/ports.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';

@@ -1,7 +1,7 @@
 /** Detects this host's firewall, so that the suggested command matches it. See Opening in conditions/firewall.ts. */
 import type { Commands } from '#src/base/ports.ts';
 import { USUAL_PATH } from '#src/base/usual-path.ts';
-import { firewallOf } from '#src/conditions/firewall.ts';
+import { firewallOf } from '#src/preflight/firewall.ts';
 
 /** Never rejects. All current firewall tools store their rules in nftables. */
 export async function detectFirewall(commands: Pick<Commands, 'run'>): Promise<string | undefined> {

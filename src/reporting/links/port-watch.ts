@@ -9,7 +9,7 @@
 import { type Blocked, isBlocked, type Millis, type Probes, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeAddress } from '#src/config/model.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';

@@ -7,13 +7,14 @@ import { createQueue } from '#src/base/queue.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { condition } from '#src/conditions/catalog.ts';
 import { commonCpuRemedy, lacksFeatures, restartRemedy } from '#src/conditions/cpu-text.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { ignoredFeatures, isPassthrough, lostFeatures, queryHostCpu } from '#src/libvirt/cpu-features.ts';
+import { memoizedVirsh } from '#src/libvirt/memoized-virsh.ts';
 import { type CpuNotes, type RunningCpu, runningCpu } from '#src/libvirt/running-cpu.ts';
-import { memoizedVirsh, type Virsh } from '#src/libvirt/virsh.ts';
+import type { Virsh } from '#src/libvirt/virsh.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { Candidate, MigrationWatchDeps } from './migration-watch.ts';
 

@@ -11,7 +11,12 @@ import { type Host, isBlocked, type Probes, readTextOrEmpty } from '#src/base/po
 import { createQueue } from '#src/base/queue.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { allowPort, type BlockedStream, cannotConnect, MIGRATION_PORTS } from '#src/conditions/firewall.ts';
+import {
+  allowPort,
+  type BlockedStream,
+  cannotConnect,
+  MIGRATION_PORTS,
+} from '#src/conditions/blocked-ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { detectFirewall } from '#src/reporting/links/firewall.ts';
 import { createPortResponder } from '#src/reporting/links/port-tests.ts';

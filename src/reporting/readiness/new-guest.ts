@@ -1,11 +1,12 @@
 /** Predicts whether the cluster would still have the memory to survive a node failure with one more guest. */
-import { type GuestFinding, warning } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import type { NewGuest } from '#src/cluster/reporter/predictions.ts';
 import { SERVICE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import { warning } from '#src/preflight/guests/findings.ts';
 import { memoryShortage, type NodeMemory } from '#src/resources/rules/memory.ts';
 import { createServiceIndex } from '#src/resources/rules/service-index.ts';
 import type { Survey } from './survey.ts';

@@ -17,7 +17,7 @@ import { networksOf } from '#src/cluster/ledger/network-records.ts';
 import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { storageFaultOf, storageFaults } from '#src/cluster/ledger/storage-records.ts';
-import { clusterTrials, type GuestTrial } from '#src/cluster/ledger/trial-records.ts';
+import type { GuestTrial } from '#src/cluster/ledger/trial-records.ts';
 import { warningsOf } from '#src/cluster/ledger/warning-records.ts';
 import { type Advice, advise, joined } from '#src/conditions/advise.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
@@ -38,6 +38,7 @@ import { downtimeText, moveEffects } from '#src/resources/rules/move-effects.ts'
 import { createServiceIndex } from '#src/resources/rules/service-index.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { clusterTrials } from '../status/trials.ts';
 
 export type Cause = Omit<ReadinessCause, 'services'>;
 

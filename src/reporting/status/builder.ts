@@ -32,7 +32,7 @@ import { migrationWait } from '#src/cluster/services/running-migrations.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { hasCode, textFields } from '#src/conditions/catalog.ts';
 import { condition } from '#src/conditions/full-catalog.ts';
-import { rejoinAdvice } from '#src/conditions/remedies.ts';
+import { rejoinAdvice } from '#src/conditions/reported-remedies.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';

@@ -4,7 +4,7 @@
  */
 import type { ExpectedFailover, FailureKind } from '#src/api/types/fencing-status.ts';
 import type { Millis } from '#src/base/ports.ts';
-import { expectedPace, raceTurn, silenceOf } from '#src/cluster/fencing/race-weights.ts';
+import { paceOf, raceTurn, silenceOf } from '#src/cluster/fencing/race-weights.ts';
 import { deviceLatencies } from '#src/cluster/ledger/device-records.ts';
 import { fenceRecords } from '#src/cluster/ledger/records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
@@ -18,7 +18,7 @@ import { canReadTimer, deviceMethods } from '#src/fencing/agents/device-list.ts'
 import { evidenceTimeout, unfedLimit } from '#src/fencing/bmc-watchdog.ts';
 import type { Latency } from '#src/fencing/drivers/driver.ts';
 import { powerWait } from '#src/fencing/power-times.ts';
-import { ASSUMED_OFF_MS, untilTurn } from '#src/fencing/race.ts';
+import { ASSUMED_OFF_MS, type Pace, untilTurn } from '#src/fencing/race.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { OVERDUE } from '#src/membership/peer-machine.ts';
 import { judgeQuorum } from '#src/membership/quorum.ts';
@@ -174,4 +174,10 @@ function byWatchdog({ config, ledger, isAbsent }: FailoverInput, node: NodeConfi
   const detect = config.heartbeat.deadtime;
   // The wait counts from the last acknowledgment, so it includes the detection.
   return { detect, wait: Math.max(0, resetWithin(terms) - detect), fence: 0 };
+}
+
+/** Returns the pace of a race in which both nodes run this version of Picket with this configuration. */
+function expectedPace(config: ClusterConfig, ledger: Ledger): Pace {
+  const pace = paceOf(config, ledger);
+  return { ...pace, peerChecksAhead: pace.checksAhead === true };
 }

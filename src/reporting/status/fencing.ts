@@ -1,12 +1,12 @@
 /** Determines whether each node can be fenced now, and which devices prevent it. */
-import type { NodeFencing } from '#src/api/types/fencing-status.ts';
+import type { FencingProof, NodeFencing } from '#src/api/types/fencing-status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { currentFence } from '#src/cluster/fencing/being-fenced.ts';
 import { type DeviceFault, deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';
-import { lastFenceTest } from '#src/cluster/ledger/last-fence-test.ts';
+import { type FenceTestRecord, fenceTestKey } from '#src/cluster/ledger/last-fence-test.ts';
 import { isDown } from '#src/cluster/ledger/network-records.ts';
-import { type FenceRecord, lastFenceOf, lastFenceTexts } from '#src/cluster/ledger/records.ts';
+import { type FenceRecord, fenceRecords, lastFenceOf, lastFenceTexts } from '#src/cluster/ledger/records.ts';
 import { awaitsDrill, countedOn, currentTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import { isIndependent, mayBeIndependent, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import type { CoreState } from '#src/cluster/reporter/view.ts';
@@ -190,4 +190,16 @@ function canSelfFence({ id }: NodeConfig, { ledger }: FencingInput): boolean {
 
 function hasChecked(target: NodeConfig, { devices }: FencingInput): boolean {
   return fenceDevices(target).every(({ label }) => devices.wasChecked(target.name, label));
+}
+
+/** The later of the last test and the last fence, or null. An operator's confirmation proves nothing about a device. */
+function lastFenceTest(ledger: Ledger, node: NodeId): FencingProof | null {
+  const test = ledger.get(fenceTestKey(node))?.value as FenceTestRecord | null | undefined;
+  const last = fenceRecords(ledger).findLast(
+    ({ record }) => record.node === node && record.state === 'fenced' && record.method !== 'operator',
+  )?.record;
+  const fence =
+    last === undefined || last.ended === null ? undefined : { at: last.ended, ms: last.agentMs ?? null };
+  if (test && test.at >= (fence?.at ?? 0)) return { at: test.at, by: 'test', ms: test.ms };
+  return fence === undefined ? null : { at: fence.at, by: 'fence', ms: fence.ms };
 }

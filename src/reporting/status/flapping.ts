@@ -8,7 +8,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import { currentFlapping, pausedUntil } from '#src/resources/flapping.ts';
+import { pausedUntil, STEADY_MS } from '#src/resources/flapping.ts';
 import { downtimeText, moveEffects } from '#src/resources/rules/move-effects.ts';
 import { createServiceIndex } from '#src/resources/rules/service-index.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
@@ -107,4 +107,15 @@ export function flappingWait(
   );
   const facts = { service: service.id, cause: text.why, since, until, retries: until !== null };
   return [condition('service.flapping', { ...facts, move: flappingMove(service, untried, input) })];
+}
+
+/** Returns the current series for display, or undefined if the service is stable or has failed only once. */
+export function currentFlapping(
+  { unsteady: series, state, since, owner }: Pick<ServiceEntry, 'unsteady' | 'state' | 'since' | 'owner'>,
+  now: Millis,
+): Flapping | undefined {
+  if (series === undefined || series.count < 2) return undefined;
+  // The whole series happened on a node that the service has left since.
+  if (owner !== 0 && owner !== series.node && series.count === series.here) return undefined;
+  return state === 'started' && now - since >= STEADY_MS ? undefined : series;
 }

@@ -10,12 +10,13 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { startOrder } from '#src/config/resources/order.ts';
+import { withInherited } from '#src/config/services/inherited.ts';
+import { mayRunOn as isAllowedOn } from '#src/config/services/may-run.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { dependentsOf } from '#src/resources/rules/dependents.ts';
 import { memoryShortage, type NodeMemory, shortageText } from '#src/resources/rules/memory.ts';
 import { createServiceIndex, type ServiceIndex } from '#src/resources/rules/service-index.ts';
 import { establishedState, needsEnable, newEntry } from '#src/resources/rules/service-record.ts';
-import { frozenYielders } from '#src/resources/rules/yielding.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { flappingWait } from './flapping.ts';
 import { turnedOff } from './service-why.ts';
@@ -245,4 +246,18 @@ function stopWait(
     return record.frozen ? [toRun(picket('thaw', dependent))] : [];
   });
   return [condition('service.stop-delayed', { service: id, cause: `${why}${cause}`, remedies, since })];
+}
+
+/** The frozen services that keep the service off any of the nodes. This uses only the ledger. */
+export function frozenYielders(
+  config: ClusterConfig,
+  service: ServiceConfig,
+  entry: (id: string) => ServiceEntry | undefined,
+  nodes: readonly number[],
+): readonly string[] {
+  return config.services.flatMap((one) => {
+    const { frozen, owner = 0 } = entry(one.id) ?? {};
+    if (frozen !== true || !nodes.includes(owner) || !isAllowedOn(service, config, owner)) return [];
+    return withInherited(config.services, one).yieldsTo.includes(service.id) ? one.id : [];
+  });
 }

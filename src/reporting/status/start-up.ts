@@ -9,14 +9,15 @@ import {
   signOfLife,
   signOfPower,
 } from '#src/cluster/fencing/signs-of-life.ts';
-import { agreementWaits } from '#src/cluster/health/unstored.ts';
+import { type UnstoredInput, unstored } from '#src/cluster/health/unstored.ts';
 import { wasShutDownWithCluster } from '#src/cluster/ledger/shutdown-record.ts';
 import { mayFenceWithoutView } from '#src/cluster/ledger/votes.ts';
 import { type Advice, advise, joined } from '#src/conditions/advise.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
 import { condition } from '#src/conditions/full-catalog.ts';
-import { resetHung, takeOver } from '#src/conditions/remedies.ts';
+import { resetHung } from '#src/conditions/remedies.ts';
+import { takeOver } from '#src/conditions/reported-remedies.ts';
 import type { Condition, Ending } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
@@ -195,4 +196,11 @@ function listOf(ids: readonly NodeId[], { config }: Pick<StartUpInput, 'config'>
 
 function namesOf(ids: readonly NodeId[], input: Pick<StartUpInput, 'config'>): string {
   return listOf(ids, input).join(', ');
+}
+
+/** The waits while no view is active. */
+function agreementWaits(input: UnstoredInput, since: Millis): readonly Condition[] {
+  const full = unstored(input);
+  if (full.length === 0) return [condition('view.agreeing', { since })];
+  return full.map(([node, cause]) => condition('view.write-failed', { node, cause, since }));
 }

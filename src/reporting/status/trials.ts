@@ -3,11 +3,11 @@ import type { ServiceStatus } from '#src/api/types/status.ts';
 import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { networksOf } from '#src/cluster/ledger/network-records.ts';
-import { clusterTrials } from '#src/cluster/ledger/trial-records.ts';
+import { type GuestTrial, trialsOf } from '#src/cluster/ledger/trial-records.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { Ledger, View } from '#src/membership/types.ts';
+import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 
 /** Reads the ledger once for all services. */
 export function trialsField(
@@ -43,4 +43,12 @@ export function trialsField(
     const trials = (byService.get(id) ?? []).flatMap(({ trial }) => (trial.node === owner ? [] : trial));
     return trials.length === 0 ? {} : { trials };
   };
+}
+
+/** The results of each member. */
+export function clusterTrials(
+  ledger: Ledger,
+  view: View | undefined,
+): ReadonlyMap<NodeId, readonly GuestTrial[]> {
+  return new Map(view?.members.map((member) => [member.id, trialsOf(ledger, member) ?? []]));
 }

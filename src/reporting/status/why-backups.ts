@@ -1,8 +1,8 @@
 /** What `picket why` adds about the backups and rollbacks of a service's guests. */
 import type { StatusDocument, Why } from '#src/api/types/status.ts';
-import { ageText } from '#src/base/elapsed-time.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { ageText } from '#src/views/status/backups.ts';
 
 export function interruptedRollbacks({ conditions = [] }: StatusDocument): readonly Condition[] {
   return conditions.filter((one) => hasCode(one, 'restore.interrupted'));

@@ -9,7 +9,6 @@ import {
   signOfPower,
 } from '#src/cluster/fencing/signs-of-life.ts';
 import { correctDevice, manualSteps } from '#src/cluster/fencing/status.ts';
-import { lastConfirmation } from '#src/cluster/ledger/failover-id.ts';
 import {
   type FenceRecord,
   isMute,
@@ -23,6 +22,7 @@ import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { lastConfirmation } from '#src/views/last-failover.ts';
 
 interface FenceInput extends Observation {
   readonly config: ClusterConfig;

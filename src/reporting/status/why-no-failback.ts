@@ -8,7 +8,7 @@ import { networksOf } from '#src/cluster/ledger/network-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { cancelReturns } from '#src/conditions/remedies.ts';
+import { cancelReturns } from '#src/conditions/reported-remedies.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';

@@ -9,7 +9,7 @@ import { witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { concerns } from '#src/conditions/full-catalog.ts';
-import { endingText, rejoinAdvice } from '#src/conditions/remedies.ts';
+import { endingText, rejoinAdvice } from '#src/conditions/reported-remedies.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';

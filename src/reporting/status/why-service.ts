@@ -13,13 +13,13 @@ import { type Advice, advise } from '#src/conditions/advise.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { mentions } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { correctFile, restoreStorage } from '#src/conditions/remedies.ts';
+import { restoreStorage } from '#src/conditions/remedies.ts';
+import { correctFile } from '#src/conditions/reported-remedies.ts';
 import { trialText } from '#src/conditions/trials.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { withInherited } from '#src/config/services/inherited.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
-import { currentFlapping } from '#src/resources/flapping.ts';
 import { canceledMove, canceledStop } from '#src/resources/rules/canceled-move.ts';
 import {
   causeOf,
@@ -29,9 +29,9 @@ import {
   reasonOf,
   withoutOwnId,
 } from '#src/resources/rules/service-record.ts';
-import { frozenYielders } from '#src/resources/rules/yielding.ts';
 import type { Choice, Flapping, ServiceEntry } from '#src/resources/service-entry.ts';
-import { flappingMove, flappingText } from './flapping.ts';
+import { currentFlapping, flappingMove, flappingText } from './flapping.ts';
+import { frozenYielders } from './service-waits.ts';
 import { interruptedRollbacks, whyBackups } from './why-backups.ts';
 import { fenceFacts, fenceProgress, fenceRemedies, nameOf } from './why-fence.ts';
 import { summariesOf, whyNotOnPreferredNode, whyNotReturned } from './why-no-failback.ts';

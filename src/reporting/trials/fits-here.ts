@@ -1,13 +1,5 @@
 /** Implements `guests-fit-here`, which checks whether this host can run guests that are defined elsewhere. */
-import {
-  asWarning,
-  error,
-  type FitQuestion,
-  type GuestFinding,
-  type GuestFit,
-  type HostFits,
-  warning,
-} from '#src/api/types/guest-checks.ts';
+import type { FitQuestion, GuestFinding, GuestFit, HostFits } from '#src/api/types/guest-checks.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { textAt } from '#src/base/xml/tree.ts';
 import {
@@ -20,13 +12,16 @@ import {
 } from '#src/libvirt/cpu-features.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { hostUri } from '#src/libvirt/host-uri.ts';
+import { memoizedVirsh } from '#src/libvirt/memoized-virsh.ts';
 import { type CpuNotes, runningCpu } from '#src/libvirt/running-cpu.ts';
 import { guestNames } from '#src/libvirt/stand-in-name.ts';
-import { type Answer, memoizedVirsh, type Virsh, virshAt } from '#src/libvirt/virsh.ts';
+import { type Answer, type Virsh, virshAt } from '#src/libvirt/virsh.ts';
 import { unusedDrbd } from '#src/preflight/guests/disk-check.ts';
+import { error, warning } from '#src/preflight/guests/findings.ts';
 import { fitOf } from '#src/preflight/guests/fit-check.ts';
 import type { TrialPorts } from '#src/preflight/guests/stand-in-removal.ts';
 import { remedyFor } from '#src/preflight/guests/trial-errors.ts';
+import { asWarning } from '#src/preflight/guests/unverified.ts';
 import type { Provided } from '#src/preflight/provided.ts';
 import type { Examination } from './direct-check.ts';
 import {

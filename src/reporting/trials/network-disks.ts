@@ -5,11 +5,11 @@
  * cache, a read takes the lock from the running guest. librbd never locks a snapshot, so the stand-in requests one that
  * does not exist. librbd reports that only after it has authenticated, and read the image's header from an OSD.
  */
-import { error } from '#src/api/types/guest-checks.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { find, readTree, renderTree, type XmlNode } from '#src/base/xml/tree.ts';
 import { STAND_IN } from '#src/libvirt/stand-in-name.ts';
 import { lastError } from '#src/libvirt/virsh-errors.ts';
+import { error } from '#src/preflight/guests/findings.ts';
 import { type TrialPorts, trialsOf } from '#src/preflight/guests/stand-in-removal.ts';
 import { explainRefusal, HOW_TO_EDIT, type TrialFailure } from '#src/preflight/guests/trial-errors.ts';
 import type { StandIn } from './stand-in.ts';

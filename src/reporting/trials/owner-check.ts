@@ -2,7 +2,7 @@
  * Determines whether the guests that run on this host could start here again, with the direct checks of a standby. The
  * findings are only warnings, because a failover does not depend on them.
  */
-import { asWarning, error, type GuestFinding, unverified } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { type FitnessFinding, whyCannotStart } from '#src/cluster/ledger/fitness-records.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
@@ -15,6 +15,8 @@ import { guestsOf } from '#src/config/guests.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import type { View } from '#src/membership/types.ts';
 import { bypassedDrbd } from '#src/preflight/guests/disk-check.ts';
+import { error } from '#src/preflight/guests/findings.ts';
+import { asWarning, unverified } from '#src/preflight/guests/unverified.ts';
 import type { PartContext } from '../part.ts';
 import {
   type Checked,

@@ -1,5 +1,4 @@
 /** The reporting part that checks a guest on its standby and on its owner, after each round of the core's synchronizer. */
-import { error } from '#src/api/types/guest-checks.ts';
 import type { Files } from '#src/base/ports.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
@@ -14,6 +13,7 @@ import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import { isSocketEnabled, libvirtDaemon } from '#src/libvirt/units.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
+import { error } from '#src/preflight/guests/findings.ts';
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { sweepStandIn } from '#src/preflight/guests/stand-in-removal.ts';
 import { type Provided, providedFor } from '#src/preflight/provided.ts';

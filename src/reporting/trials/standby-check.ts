@@ -3,10 +3,11 @@
  * Both start several programs, so they are repeated only after a change of the guest or the host, after a failure, and at
  * long intervals. A guest without a current result is pending or unknown, and never treated as fit.
  */
-import { error, type GuestFinding } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
-import { isStandbyOf } from '#src/cluster/guests/standby-rules.ts';
+import { isEligible } from '#src/cluster/guests/standby-rules.ts';
+import { runsElsewhere } from '#src/cluster/guests/sync-rules.ts';
 import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';
@@ -15,13 +16,15 @@ import { type GuestTrial, lastTrials } from '#src/cluster/ledger/trial-records.t
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { View } from '#src/membership/types.ts';
+import type { Ledger, NodeId, View } from '#src/membership/types.ts';
+import { error } from '#src/preflight/guests/findings.ts';
 import { occupiedPorts } from '#src/preflight/guests/host-obstacles.ts';
 import { libvirtUri } from '#src/preflight/guests/local-definition.ts';
 import { providedFor } from '#src/preflight/provided.ts';
 import { omittedField, type TrialVerdict, type trialStart } from '#src/reporting/trials/trial-start.ts';
-import { unrefutedFailures } from '#src/resources/rules/failed-starts.ts';
+import { awaitsRetryOn, unrefutedFailures } from '#src/resources/rules/failed-starts.ts';
 import type { PartContext } from '../part.ts';
 import {
   type Checked,
@@ -376,4 +379,10 @@ function losesState({ stops, severity }: GuestFinding): boolean {
 
 function asFitness({ stops, text, fix, steps = [] }: GuestFinding): FitnessFinding {
   return { prevents: stops, cause: text, fix, steps };
+}
+
+/** Whether the guest may run on this node, and either runs on another one or has failed to start here. */
+function isStandbyOf(config: ClusterConfig, ledger: Ledger, guest: string, node: NodeId): boolean {
+  const entry = serviceEntry(ledger, guestsOf(config).get(guest)?.service ?? '');
+  return (runsElsewhere(entry, node) || awaitsRetryOn(entry, node)) && isEligible(config, guest, node);
 }

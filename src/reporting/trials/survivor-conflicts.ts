@@ -1,5 +1,5 @@
 /** Finds what would prevent a guest from starting only because it shares this host with the other guests. */
-import { error, type GuestFinding } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import { type Files, readTextOrEmpty } from '#src/base/ports.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -7,6 +7,7 @@ import type { ResourcesInUse } from '#src/cluster/reporter/standby.ts';
 import { memoryText } from '#src/conditions/format.ts';
 import { exclusiveResources, overlap } from '#src/libvirt/exclusive-resources.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { error } from '#src/preflight/guests/findings.ts';
 import { otherHooks } from '#src/preflight/guests/host-check.ts';
 
 export async function resourceConflicts(

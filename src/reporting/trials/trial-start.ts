@@ -1,10 +1,11 @@
 /** Lets libvirt and QEMU judge whether a guest can start on this host, by starting its stand-in and opening its network disks. */
-import { error, type GuestFinding } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import { type Millis, waitAtMost } from '#src/base/ports.ts';
 import { find, readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { withRelaxedCpu } from '#src/libvirt/relaxed-cpu.ts';
 import { callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
+import { error } from '#src/preflight/guests/findings.ts';
 import { otherHooks } from '#src/preflight/guests/host-check.ts';
 import { type TrialPorts, trialsOf } from '#src/preflight/guests/stand-in-removal.ts';
 import { explainRefusal, type TrialFailure } from '#src/preflight/guests/trial-errors.ts';

@@ -36,20 +36,6 @@ export function stuckYielder(index: ServiceIndex, service: ServiceConfig, node: 
   return undefined;
 }
 
-/** The frozen services that keep the service off any of the nodes. This uses only the ledger. */
-export function frozenYielders(
-  config: ClusterConfig,
-  service: ServiceConfig,
-  entry: (id: string) => ServiceEntry | undefined,
-  nodes: readonly number[],
-): readonly string[] {
-  return config.services.flatMap((one) => {
-    const { frozen, owner = 0 } = entry(one.id) ?? {};
-    if (frozen !== true || !nodes.includes(owner) || !isAllowedOn(service, config, owner)) return [];
-    return withInherited(config.services, one).yieldsTo.includes(service.id) ? one.id : [];
-  });
-}
-
 /** The important service may also be the cause of these objections. */
 const RELATED: ReadonlySet<string> = new Set([
   'yields',

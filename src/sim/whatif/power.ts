@@ -3,8 +3,8 @@
  * outlets is off only when all of them are off.
  */
 import type { Millis } from '#src/base/ports.ts';
-import { idleAgent } from '#src/config/fencing/idle-agents.ts';
-import { isPdu, powerSource } from '#src/config/fencing/power-sources.ts';
+import { idleAgent, programOf } from '#src/config/fencing/idle-agents.ts';
+import { PDUS, powerSource } from '#src/config/fencing/power-sources.ts';
 import { leavesRunning } from '#src/config/fencing/storage-agents.ts';
 import type { ClusterConfig, FenceDevice, FenceMethod, NodeConfig } from '#src/config/model.ts';
 import { canReadTimer } from '#src/fencing/agents/device-list.ts';
@@ -266,4 +266,9 @@ function metadata(agent: string): string {
   const actions = ['on', 'off', 'status', 'monitor', 'metadata', ...(leavesRunning(agent) ? [] : ['reboot'])];
   const listed = actions.map((name) => `<action name="${name}"/>`).join('');
   return `<resource-agent name="played"><parameters><parameter name="nodename"/></parameters><actions>${listed}</actions></resource-agent>`;
+}
+
+/** Whether the agent switches an outlet, whose state is independent of the host's. */
+function isPdu(agent: string): boolean {
+  return PDUS.includes(programOf(agent));
 }

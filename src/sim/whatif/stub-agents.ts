@@ -56,12 +56,11 @@ export function createStubAgents(simulatesDrbd: boolean): StubAgents {
 }
 
 function standIn(real: Agent, watch: NonNullable<Agent['watch']>): Agent {
-  const { type, aliases, summary, attributes, openAttributes, timing } = real;
+  const { type, aliases, attributes, openAttributes, timing } = real;
   const migration = real.migration && guestAgent.migration;
   return {
     type,
     aliases,
-    summary,
     attributes,
     openAttributes,
     timing,

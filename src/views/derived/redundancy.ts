@@ -7,7 +7,7 @@ import { hasCode } from '#src/conditions/catalog.ts';
 import { by } from '#src/conditions/format.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { rejoinAdvice } from '#src/conditions/remedies.ts';
+import { rejoinAdvice } from '#src/conditions/reported-remedies.ts';
 import { since } from '#src/conditions/times.ts';
 import { conditionsOf } from '../conditions.ts';
 

@@ -8,7 +8,7 @@ import { listed } from '#src/conditions/format.ts';
 import { concerns, condition, isClusterWide } from '#src/conditions/full-catalog.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
 import { picket, startDaemon } from '#src/conditions/picket.ts';
-import { endingText, restoreBmcPower } from '#src/conditions/remedies.ts';
+import { endingText, restoreBmcPower } from '#src/conditions/reported-remedies.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Area, Condition } from '#src/conditions/types.ts';
 import { SNAPSHOT_SERVICE } from '#src/config/edit/held-guests.ts';

@@ -1,13 +1,9 @@
 /** Checks the managed guests using the libvirt data from all nodes. */
-import {
-  type GuestFinding,
-  type GuestNode,
-  type GuestReport,
-  whyUnchecked,
-} from '#src/api/types/guest-checks.ts';
+import type { GuestFinding, GuestNode, GuestReport } from '#src/api/types/guest-checks.ts';
 import type { GuestsResult } from '#src/api/types/guest-results.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { whyUnchecked } from '#src/preflight/guests/unverified.ts';
 import { asStep, type Finding, type HealthyArea, type Note, severityOfCode, withRemedy } from './finding.ts';
 
 /** `responsive` lists the nodes that have responded to the host checks. */

@@ -1,9 +1,12 @@
 /** The backups in `picket status`: one line for the whole cluster, or with `--all`, one row for each guest. */
 import type { BackupsStatus, GuestBackupStatus, StatusDocument } from '#src/api/types/status.ts';
-import { ageText } from '#src/base/elapsed-time.ts';
+import { duration } from '#src/base/elapsed-time.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import type { Cell, Palette } from '../columns.ts';
+
+/** The clocks of the nodes may differ slightly. */
+const SKEW: Millis = 60_000;
 
 const MAX_NAMES = 3;
 
@@ -74,4 +77,9 @@ export function lastGoodCell(
 
 function runningText({ running }: GuestBackupStatus): string {
   return `running (${typeof running?.percent === 'number' ? `${running.percent} %, ` : ''}led by ${running?.node})`;
+}
+
+/** `5 h ago`. A wrong clock must not make a time appear recent. */
+export function ageText(age: Millis): string {
+  return age < -SKEW ? `${duration(-age)} in the future` : `${duration(age)} ago`;
 }

@@ -1,7 +1,7 @@
 /** Every parameter that Picket passes must be supported by the installed agent. */
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { parameterNames } from '#src/agents/mapped/mapped-type.ts';
+import type { MappedType } from '#src/agents/mapped/mapped-type.ts';
 import { agents } from '#src/agents/registry.ts';
 import { TABLES } from '#src/agents/rgmanager-types.ts';
 
@@ -60,3 +60,11 @@ it.each([
   expect(new Set(names).size).toBe(names.length);
   expect(names).toContain(agent?.primary);
 });
+
+/** All parameters that resources of the type may give to the agent. */
+function parameterNames(table: MappedType): readonly string[] {
+  const direct = table.attributes.flatMap(({ to }) => to ?? []);
+  return [
+    ...new Set([...Object.keys(table.fixed ?? {}), ...direct, ...Object.keys(table.derived ?? {})]),
+  ].sort();
+}

@@ -7,8 +7,9 @@ import type { ConfigProblem } from '#src/config/model.ts';
 import { createProblems } from '#src/config/reading/problems.ts';
 import { type AgentDescription, describeAgent } from '#src/fencing/agents/catalog.ts';
 import { checkAgents } from '#src/fencing/agents/check-agents.ts';
-import { type AgentMetadata, parameterNames } from '#src/fencing/agents/metadata.ts';
+import type { AgentMetadata } from '#src/fencing/agents/metadata.ts';
 import { installHint } from '#src/fencing/agents/packages.ts';
+import { parameterNames } from '#src/fencing/agents/parameter-names.ts';
 import { patientPorts } from '#test/fencing/support/world.ts';
 
 const AT_A_TIME = 4;

@@ -4,7 +4,7 @@
  */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { generateKey } from '#src/config/key-file.ts';
+import { generateKey } from '#src/config/new-key.ts';
 import { createRandom } from '#src/host/random.ts';
 import { brokenCounts } from '#test/lab/guest-hosts.ts';
 import { type GuestWatch, watchGuests } from '#test/lab/guest-watch.ts';

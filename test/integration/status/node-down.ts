@@ -5,7 +5,7 @@
 import { rm } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { commandLine } from '#src/conditions/step.ts';
-import { generateKey } from '#src/config/key-file.ts';
+import { generateKey } from '#src/config/new-key.ts';
 import { createRandom } from '#src/host/random.ts';
 import { PASSWORD } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';

@@ -6,7 +6,7 @@ import { chmod, mkdir, writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
-import { generateKey } from '#src/config/key-file.ts';
+import { generateKey } from '#src/config/new-key.ts';
 import { createRandom } from '#src/host/random.ts';
 import { offlineReason } from '#src/views/derived/redundancy.ts';
 import { getStatus } from '#test/lab/control.ts';

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { publicError, publicTarget } from '#src/config/secrets/backup-credentials.ts';
+import { publicTarget } from '#src/config/secrets/backup-credentials.ts';
+import { publicError } from '#src/reporting/backups/tracker.ts';
 
 test.each([
   ['/mnt/backup@night', '/mnt/backup@night'],

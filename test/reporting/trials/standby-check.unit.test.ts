@@ -1,7 +1,7 @@
 /** What the standby checks and when, and what it publishes. libvirt, the host and the trial starts are fakes. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { invoke } from '#src/api/operation.ts';
-import { error, type GuestFinding, warning } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import type { Command, CommandOutcome } from '#src/base/ports.ts';
 import { createStandbyInputs } from '#src/cluster/guests/standby-inputs.ts';
 import { createStandbyResults } from '#src/cluster/guests/standby-results.ts';
@@ -10,6 +10,7 @@ import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { lastTrials, trialsKey } from '#src/cluster/ledger/trial-records.ts';
 import { type PartName, remote } from '#src/cluster/reporter/contract.ts';
 import { actionsOf } from '#src/cluster/wiring/actions.ts';
+import { error, warning } from '#src/preflight/guests/findings.ts';
 import type { Part } from '#src/reporting/part.ts';
 import { createTrials } from '#src/reporting/trials/part.ts';
 import type { TrialVerdict, trialStart } from '#src/reporting/trials/trial-start.ts';

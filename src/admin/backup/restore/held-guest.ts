@@ -4,8 +4,9 @@
  * `<vm>` gets an empty service as a placeholder.
  */
 import { attributesOf, escaped } from '#src/base/xml/attributes.ts';
-import { type Edit, type EditedText, editCluster, removal } from '#src/base/xml/edit.ts';
+import { type EditedText, editCluster, removal } from '#src/base/xml/edit.ts';
 import { type ElementPlace, elementPlaces } from '#src/base/xml/places.ts';
+import type { Edit } from '#src/base/xml/version.ts';
 import { guestPlaces } from '#src/config/edit/add-disk.ts';
 import { type Hold, heldComment, heldGuests } from '#src/config/edit/held-guests.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';

@@ -1,8 +1,9 @@
 /** Chooses the minor, port and addresses of a new DRBD resource, and formats its file. */
+import { privateLink } from '#src/admin/setup/private-link.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { suggestedTimeout } from '#src/preflight/drbd/fencing-check.ts';
-import { LIST_ADDRESSES, LIST_ROUTES, parseLinkUses, privateLink } from '#src/preflight/link-use.ts';
+import { LIST_ADDRESSES, LIST_ROUTES, parseLinkUses } from '#src/preflight/link-use.ts';
 import { fail, type Node } from '../node.ts';
 import { settled } from '../plan.ts';
 import { DRBD_DIRECTORY, hostOf } from '../tools/drbd.ts';

@@ -11,7 +11,7 @@ import { loadShown } from '#src/config/load-shown.ts';
 import { hasSpareWitness } from '#src/config/membership/quorum.ts';
 import type { ClusterConfig, ConfigProblem } from '#src/config/model.ts';
 import { createProblems, sortProblems } from '#src/config/reading/problems.ts';
-import { countProblems, formatProblems } from '#src/config/reading/report.ts';
+import { formatProblems } from '#src/config/reading/report.ts';
 import { exposure, secretAttributes, secretParts } from '#src/config/secrets/secrets.ts';
 import { createFiles } from '#src/host/files.ts';
 import { findConfig } from '../shared/given-file.ts';
@@ -170,4 +170,16 @@ function quorumText(config: ClusterConfig): readonly string[] {
     );
   }
   return lines;
+}
+
+/** `2 errors, 1 warning`, or `no problems`. */
+export function countProblems(problems: readonly ConfigProblem[]): string {
+  const errors = problems.filter((problem) => problem.severity === 'error').length;
+  const warnings = problems.length - errors;
+  const parts = [count(errors, 'error'), count(warnings, 'warning')].filter((part) => part !== '');
+  return parts.length === 0 ? 'no problems' : parts.join(', ');
+}
+
+function count(number: number, noun: string): string {
+  return number === 0 ? '' : `${number} ${noun}${number === 1 ? '' : 's'}`;
 }

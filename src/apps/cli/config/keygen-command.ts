@@ -1,6 +1,7 @@
 /** `picket keygen`: creates a key file that only its owner can read. Overwriting a file requires --force. */
 import type { Files, Random } from '#src/base/ports.ts';
-import { addKey, generateKey, loadKey } from '#src/config/key-file.ts';
+import { loadKey } from '#src/config/key-file.ts';
+import { addKey, generateKey } from '#src/config/new-key.ts';
 import { createFiles } from '#src/host/files.ts';
 import { createRandom } from '#src/host/random.ts';
 import { CliError } from '../shared/run.ts';

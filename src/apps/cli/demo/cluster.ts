@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Host, Random } from '#src/base/ports.ts';
 import { commandLine } from '#src/conditions/step.ts';
-import { generateKey } from '#src/config/key-file.ts';
+import { generateKey } from '#src/config/new-key.ts';
 import { programFile } from '#src/host/installation.ts';
 import { clusterXml, type Timing } from './cluster-xml.ts';
 import { type DaemonChoice, type LocalNode, localNode } from './node.ts';

@@ -1,11 +1,7 @@
 /** Formats the results of the checks for a guest. */
-import {
-  type GuestFinding,
-  type GuestNode,
-  type GuestReport,
-  whyUnchecked,
-} from '#src/api/types/guest-checks.ts';
+import type { GuestFinding, GuestNode, GuestReport } from '#src/api/types/guest-checks.ts';
 import { oneLine } from '#src/base/safe-text.ts';
+import { whyUnchecked } from '#src/preflight/guests/unverified.ts';
 import type { Palette } from '#src/views/columns.ts';
 
 export function findingLines(guest: GuestReport, colors: Palette): readonly string[] {

@@ -2,7 +2,7 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
-import type { ShutdownPlan } from '#src/api/types/shutdown.ts';
+import type { ShutdownPlan } from '#src/api/types/shutdown-plan.ts';
 import { askToContinue } from '#src/apps/cli/shared/confirm.ts';
 import { parseDuration } from '#src/base/duration.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
@@ -10,7 +10,7 @@ import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
 import { shutDownHost } from '#src/host/host-power.ts';
-import { isActive, unitStates } from '#src/preflight/unit-states.ts';
+import { isActive, unitStates } from '#src/preflight/other-units.ts';
 import { shutdownPlanText } from '#src/views/plans.ts';
 import type { AskOptions } from '../fencing/commands.ts';
 import { report } from '../services/command.ts';

@@ -1,7 +1,8 @@
 /** `picket notify list`. */
 import type { ControlClient } from '#src/api/client.ts';
 import { formatDuration } from '#src/base/duration.ts';
-import { shownDestination, targetsOf } from '#src/config/alerts.ts';
+import { shownDestination } from '#src/config/alert-targets.ts';
+import { targetsOf } from '#src/config/alerts.ts';
 import type { AlertTarget, ClusterConfig, PingTarget } from '#src/config/model.ts';
 import { columns } from '#src/views/columns.ts';
 import { currentConfig } from '../setup/change.ts';

@@ -1,7 +1,7 @@
 /** `picket config edit`: opens the active version in an editor and applies the result. */
 import type { ControlClient } from '#src/api/client.ts';
 import { type Asker, agrees, terminalAsker } from '#src/apps/cli/shared/ask.ts';
-import { withVersion } from '#src/base/xml/edit.ts';
+import { withVersion } from '#src/base/xml/version.ts';
 import type { Draft } from '#src/host/drafts.ts';
 import { createFiles } from '#src/host/files.ts';
 import { mergeTexts } from '#src/host/text-tools.ts';

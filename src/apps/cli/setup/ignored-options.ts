@@ -1,6 +1,6 @@
 /** Reports the options of `picket init` that have no effect once cluster.xml exists. */
 import { listed } from '#src/conditions/format.ts';
-import { correctPassword } from '#src/conditions/remedies.ts';
+import { correctPassword } from '#src/conditions/reported-remedies.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { InitOptions } from './options.ts';
 

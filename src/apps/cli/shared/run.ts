@@ -1,6 +1,6 @@
 /** Runs a command and converts exceptions to a message and an exit code. Stack traces are shown only on request. */
 import { ControlError } from '#src/api/client-error.ts';
-import { CliError } from '#src/base/errors.ts';
+import { CliError } from '#src/base/cli-error.ts';
 import { errorMessage, HostError } from '#src/base/ports.ts';
 import { printError } from './terminal.ts';
 

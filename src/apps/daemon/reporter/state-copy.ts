@@ -1,9 +1,8 @@
 /** Copies the core's state to the reporter. Unchanged values are not sent, and keep their identity, on which caches rely. */
 import type { CoreState } from '#src/cluster/reporter/view.ts';
-import { applyChanges } from '#src/membership/ledger.ts';
 import type { Ledger, LedgerRecord } from '#src/membership/types.ts';
 
-const LEDGERS = ['initial', 'ledger', 'committed'] as const;
+export const LEDGERS = ['initial', 'ledger', 'committed'] as const;
 
 export interface StateUpdate {
   readonly values: Partial<CoreState>;
@@ -28,12 +27,4 @@ function changes(before: Ledger, now: Ledger): readonly LedgerRecord[] {
     ...removed.map((record) => ({ ...record, value: null })),
     ...[...now.values()].filter((record) => before.get(record.key) !== record),
   ];
-}
-
-export function applyUpdate(copy: Partial<CoreState>, { values, records }: StateUpdate): void {
-  Object.assign(copy, values);
-  for (const [index, name] of LEDGERS.entries()) {
-    const [before = new Map(), changed = []] = [copy[name], records[index]];
-    Object.assign(copy, { [name]: changed.length === 0 ? before : applyChanges(before, changed) });
-  }
 }

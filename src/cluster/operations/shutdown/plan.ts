@@ -1,5 +1,5 @@
 /** Describes what `picket shutdown` would do, and which services block it. */
-import type { ShutdownPlan } from '#src/api/types/shutdown.ts';
+import type { ShutdownPlan } from '#src/api/types/shutdown-plan.ts';
 import type { Millis } from '#src/base/ports.ts';
 import {
   directive,

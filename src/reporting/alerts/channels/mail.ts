@@ -2,7 +2,7 @@
 import { oneLine } from '#src/base/safe-text.ts';
 import { abridgedOutput } from '#src/base/secrets/abridged-output.ts';
 import { quotedOutput } from '#src/base/secrets/quoted-output.ts';
-import { INSTALL_SENDMAIL, SENDMAIL } from '#src/config/alerts.ts';
+import { INSTALL_SENDMAIL, SENDMAIL } from '#src/config/alert-targets.ts';
 import type { AlertTarget } from '#src/config/model.ts';
 import type { Alert } from '#src/reporting/alerts/alert.ts';
 import { checksum } from '#src/wire/checksum.ts';

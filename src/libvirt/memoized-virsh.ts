@@ -1,0 +1,13 @@
+/** Lets several checks share the results of their queries to libvirt. */
+import type { Answer, Virsh } from './virsh.ts';
+
+/** Sends each distinct query only once, for a batch of guests. A failure is not repeated either. */
+export function memoizedVirsh(virsh: Virsh): Virsh {
+  const answers = new Map<string, Promise<Answer>>();
+  return (args, input) => {
+    const key = JSON.stringify([args, input]);
+    const answer = answers.get(key) ?? virsh(args, input);
+    answers.set(key, answer);
+    return answer;
+  };
+}
