@@ -161,7 +161,7 @@ export const CALLS = {
   /** Checks a cluster.xml against the member's host. The timeout is HOST_CHECK_MS plus time for a large file. */
   check: configure(
     object({ text: text(), name: text(), only: optional(oneOf(['new', 'drbd'])) }),
-    object({ problems: v.optional(list(commands.configProblem)) }),
+    object({ problems: list(commands.configProblem) }),
     20_000,
   ),
   /** Tests what a cluster.xml would change for the member. The timeout is that of `check`. */

@@ -27,8 +27,7 @@ export async function checkOn(
 ): Promise<ConfigNodeCheck> {
   const answer = await rpc.ask(node.id, 'check', what);
   if (answer instanceof Error) return { node: node.name, problems: null, reason: answer.absent.problem };
-  const { problems = null } = answer;
-  return { node: node.name, problems, reason: problems ? null : 'its picketd is too old to check the host' };
+  return { node: node.name, problems: answer.problems, reason: null };
 }
 
 /** Adds the problems that the host checks found to the result of a push, after a short wait for them. Never rejects. */
