@@ -150,9 +150,10 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
 
   function noQuorumObjection({ name }: NodeConfig, reason: string): CommandResult {
     const remedy =
-      deps.config().quorum.witness === undefined
+      deps.waiver().refusal() ??
+      (deps.config().quorum.witness === undefined
         ? advise`Start or reconnect enough nodes for a majority`
-        : advise`If the witness does not respond, ${START_WITNESS}; or, ${REPLACE_WITNESS}`;
+        : advise`If the witness does not respond, ${START_WITNESS}; or, ${REPLACE_WITNESS}`);
     return result(
       'INVAL',
       advise`cannot record ${name} as down without quorum (${reason}). ${remedy}. Then repeat this command, or see picket status for other remedies`,

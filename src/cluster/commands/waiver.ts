@@ -4,6 +4,7 @@
  */
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
+import { nodesToUpgrade } from '#src/cluster/ledger/upgrade.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import {
   isWaivable,
@@ -15,6 +16,7 @@ import {
 import { condition } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { upgradeRefusal } from '#src/conditions/upgrade.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import { judgeQuorum } from '#src/membership/quorum.ts';
@@ -29,7 +31,6 @@ export interface WaiverDeps extends NodeContext {
     mayAct(): boolean;
     mayGetVote(members: readonly NodeId[]): boolean;
     mayFenceAtStartUp(): boolean;
-    isUpgraded(): boolean;
   };
 }
 
@@ -41,6 +42,8 @@ export interface Waiver {
   isNeeded(): boolean;
   /** Whether `apply` would continue without the missing votes. */
   mayWaive(): boolean;
+  /** Names the nodes to upgrade, if their release prevents a waiver. */
+  refusal(): string | undefined;
   /** Whether a waiver is needed and possible once the missing nodes are off. The witness may still be hearing them. */
   isNeededOnceOff(): boolean;
   /** What the operator confirms. S1, S2 and S6 rely on it. */
@@ -76,10 +79,14 @@ export function createWaiver(deps: WaiverDeps): Waiver {
   const missingNames = (): readonly string[] => missing().map(({ name }) => name);
   const survivors = (): string => listed(remaining().map(deps.nodeName));
 
-  function mayWaiveOnceOff(): boolean {
+  function refusal(): string | undefined {
     // A member with the previous release would not count the waiver.
-    return !quorum.mayGetVote(remaining()) && (remaining().length === 1 || quorum.isUpgraded());
+    if (remaining().length === 1 || quorum.mayGetVote(remaining())) return undefined;
+    const facts = { self: deps.self, config: config(), ledger: deps.ledger(), peers: membership().peers() };
+    return upgradeRefusal('Continuing without a majority', nodesToUpgrade(facts));
   }
+
+  const mayWaiveOnceOff = (): boolean => !quorum.mayGetVote(remaining()) && refusal() === undefined;
 
   function mayWaive(): boolean {
     // A witness with a faulty disk still renews the vote of a running node.
@@ -141,6 +148,7 @@ export function createWaiver(deps: WaiverDeps): Waiver {
     hasQuorum: quorum.mayAct,
     isNeeded,
     mayWaive,
+    refusal,
     isNeededOnceOff: () => isNeeded(mayWaiveOnceOff) && mayWaiveOnceOff(),
     premise,
     duty: () =>

@@ -1,5 +1,5 @@
 /** A pair with a third host that has no vote, and clusters whose missing nodes an operator confirms down. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Problem } from '#src/admin/setup/answers.ts';
 import { clusterText, type NodeAnswers } from '#src/admin/setup/cluster-text.ts';
 import { addNode, removeNode } from '#src/admin/setup/edit-nodes.ts';
@@ -9,7 +9,9 @@ import type { EditedText } from '#src/base/xml/edit.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { moveVote } from '#src/config/edit/node-votes.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { Membership } from '#src/membership/membership.ts';
 import { configText } from '#src/sim/daemon-run.ts';
+import { THIS_RELEASE } from '#src/wire/abilities.ts';
 import { operate } from '#test/cluster/operations/steps.ts';
 import { isWhole, statusOf } from '#test/cluster/support/cluster.ts';
 import { FENCE_PROGRAM } from '#test/simulator/power.ts';
@@ -454,6 +456,27 @@ describe('the confirmation of all missing nodes', () => {
     // The survivor fences itself again, and the others rely on that.
     pullCords(world, at);
     await untilOn(world, ...range(world.hosts.length).filter((id) => id !== at));
+  });
+
+  test('is refused with the name of a remaining node that is not upgraded', async () => {
+    const world = await started(initial(5, { witness: false }));
+    pullCords(world, 1, 2, 4);
+    await world.run(90_000);
+    // Each remaining node takes the other for the previous release.
+    const { peers } = Membership.prototype;
+    const older = vi.spyOn(Membership.prototype, 'peers').mockImplementation(function (this: Membership) {
+      return peers.call(this).map((peer) => {
+        if (peer.heartbeat === undefined || ![3, 5].includes(peer.id)) return peer;
+        const abilities = peer.heartbeat.abilities?.filter((one) => one !== THIS_RELEASE) ?? [];
+        return { ...peer, heartbeat: { ...peer.heartbeat, abilities } };
+      });
+    });
+    onTestFinished(() => older.mockRestore());
+    await confirm(world, 5, 1);
+    await confirm(world, 5, 2);
+    const message = expect.stringMatching(/Upgrade node[35] first/);
+    expect(await confirm(world, 5, 4)).toMatchObject({ code: 'INVAL', message });
+    expect(statusOf(world, 5).view?.quorate).not.toBe(true);
   });
 
   test('is refused while another missing node has power again', async () => {
