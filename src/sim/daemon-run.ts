@@ -67,7 +67,6 @@ export const HTTP_PROGRAM = 'http';
 const fileSystemAgent: Agent = {
   ...simAgent,
   type: 'simfs',
-  summary: 'a simulated cluster file system',
   start: (operation) => change(operation, 'start', undefined, MOUNT_PROGRAM),
   stop: (operation) => change(operation, 'stop', undefined, MOUNT_PROGRAM),
   hasLockspace: () => true,

@@ -10,7 +10,6 @@ const ABORT_MS: Millis = 2_000;
 export const guestAgent: Agent = {
   ...simAgent,
   type: 'simguest',
-  summary: 'a simulated guest that can migrate',
   migration: {
     prepare: (operation) => change(operation, 'prepare'),
     async migrate(operation, { nodeName }, progress) {

@@ -52,7 +52,7 @@ export function waitAttribute(name: string, stretches: 'start' | 'stop'): Mapped
 }
 
 /** rgmanager passes the service name to agents in this attribute. */
-export const SERVICE_NAME: MappedAttribute = needless('service_name', 'Picket supplies the service name');
+export const SERVICE_NAME: MappedAttribute = needless('service_name');
 
 export const NFS_LOCK: MappedAttribute = ignored(
   'nfslock',
