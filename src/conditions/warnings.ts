@@ -16,6 +16,7 @@ import {
 } from './remedies.ts';
 import { hungDisk, slowDisk } from './stalled-disks.ts';
 import { run, type Step, whenRepaired } from './step.ts';
+import { type Succession, successionCause, successionRemedies } from './succession.ts';
 import type { Definition, Named, Wording } from './types.ts';
 
 /** `description` is the sentence of the event `link.fault`. */
@@ -545,9 +546,20 @@ export const WARNINGS = {
       version,
       hasView,
       isLoaded,
+      succession,
       command = ['config', 'apply', path],
-    }: ConfigFile & { hasView: boolean; isLoaded?: boolean; command?: readonly string[] | undefined }) {
+    }: ConfigFile & {
+      hasView: boolean;
+      isLoaded?: boolean;
+      succession?: Succession | undefined;
+      command?: readonly string[] | undefined;
+    }) {
       const summary = `${path} on ${node} has version ${version}, but ${applied} is active`;
+      if (succession !== undefined)
+        return {
+          summary: `${summary}: ${successionCause(succession)}`,
+          remedies: successionRemedies(succession),
+        };
       const apply = run(node, 'picket', ...command);
       const settings = 'its nodes, links, timings and fence device passwords';
       const now = isLoaded

@@ -231,8 +231,8 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     const { wish } = request;
     if (request.witness === witness) acknowledges = answer.granted || answer.vouched === true;
     if (answer.granted || answer.vouched) grantedAt = Math.max(request.at, grantedAt ?? request.at);
-    // Retry if the request did not contain the witness's current name, which was unknown or has changed.
-    if (request.witness !== witness) send(wish);
+    // Retry if the request lacked the witness's current name. The response may have shown that the vote is not wanted.
+    if (request.witness !== witness) send(deps.wanted() && wish);
     else if (wish !== undefined && answer.granted) accept(wish.epoch, answer, request.at);
     else if (wish !== undefined) refused(wish.epoch, answer.sequence, answer.why);
     noteReach();

@@ -23,6 +23,7 @@ import { isServiceKey, serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { inState } from '#src/conditions/format.ts';
+import { successionCause, successionRemedies } from '#src/conditions/succession.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { upgradeRefusal } from '#src/conditions/upgrade.ts';
 import type { AgentRegistry } from '#src/config/agent.ts';
@@ -33,6 +34,7 @@ import { type FirstDeps, findFirst, takeNewFiles } from './first-version.ts';
 import { OUTAGE, outageReasons } from './host-check.ts';
 import type { LocalConfig } from './local-config.ts';
 import { planChange } from './plan.ts';
+import { restartObjections } from './restart-parts.ts';
 import { createRollout, type Rollout, type RolloutDeps } from './rollout.ts';
 import { withStarts } from './start-results.ts';
 import { blockedChange } from './status.ts';
@@ -172,6 +174,14 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
         'INVAL',
         `this change adds ${added} services, and the limit is ${MOST_ADDED_SERVICES}; ${UNCHANGED}. Add them in several changes`,
       );
+    // A version that still needs a restart is rejected for that reason instead.
+    const isLoaded = restartObjections(localConfig.config, next.config).length === 0;
+    const succession = isLoaded ? localConfig.succession(next.config) : undefined;
+    if (succession !== undefined) {
+      const remedies = successionRemedies(succession).map(({ text }) => text);
+      const code = succession.isUsable ? 'AGAIN' : 'FAIL';
+      return result(code, `${successionCause(succession)}; ${UNCHANGED}`, remedies);
+    }
     const behind = localConfig.behind();
     return behind === undefined ? undefined : result('AGAIN', `${behind}; ${UNCHANGED}`);
   }

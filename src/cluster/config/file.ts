@@ -12,6 +12,7 @@ import type {
 } from '#src/cluster/base/configuration.ts';
 import { nameOf, shortDigest } from '#src/cluster/ledger/config-record.ts';
 import { condition } from '#src/conditions/catalog.ts';
+import type { Succession } from '#src/conditions/succession.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { checksum } from '#src/wire/checksum.ts';
@@ -24,10 +25,12 @@ export interface ConfigFileDeps {
   readonly current: () => Configuration;
   /** Why this node is not using the active version; undefined if it is. */
   readonly behind: () => string | undefined;
-  /** See LocalConfigDeps. */
+  /** Whether this node is a member, so that versions can be applied. */
   readonly inView: () => boolean;
   /** The configuration that the daemon started with. */
   readonly running: ClusterConfig;
+  /** See LocalConfig. */
+  readonly succession: (next: ClusterConfig) => Succession | undefined;
 }
 
 export interface ConfigFile {
@@ -87,7 +90,15 @@ export function createConfigFile(deps: ConfigFileDeps): ConfigFile {
         ...added.map(({ name, addresses }) => ['node', 'add', addresses[0]?.ip ?? name]),
         ...removed.map(({ name }) => ['node', 'remove', name]),
       ];
-      return condition('config.file-newer', { ...facts, version, hasView: deps.inView(), isLoaded, command });
+      const succession = isLoaded && deps.inView() ? deps.succession(file.config) : undefined;
+      return condition('config.file-newer', {
+        ...facts,
+        version,
+        hasView: deps.inView(),
+        isLoaded,
+        command,
+        ...(succession && { succession }),
+      });
     }
     if (version < current.config.version) return condition('config.file-older', { ...facts, version });
     return condition('config.file-differs', { ...facts, digest: shortDigest(file.digest) });

@@ -3,11 +3,13 @@
  * the active one if it is missing. A member writes a version to disk before acknowledging it, and uses it only once the
  * ledger records it as active.
  */
+import type { WitnessStatus } from '#src/api/types/status.ts';
 import { HostError, type Millis, pause } from '#src/base/ports.ts';
 import type { ConfigVersions } from '#src/cluster/base/call-schemas.ts';
 import type { Configuration, ConfigurationSource, ReadFile } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type ConfigRecord, configRecord, nameOf, shortDigest } from '#src/cluster/ledger/config-record.ts';
+import type { Succession } from '#src/conditions/succession.ts';
 import { isReweighted } from '#src/config/membership/pair.ts';
 import { hasSpareWitness } from '#src/config/membership/quorum.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -15,13 +17,15 @@ import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { type ConfigFile, cannotUnmaskYet, createConfigFile, nameFor } from './file.ts';
 import { atStart, restartObjections, unsettledVoters, withRunning } from './restart-parts.ts';
+import { replacedVoters, unrecordedSuccession } from './succession.ts';
 
 export interface LocalConfigDeps extends Pick<NodeContext, 'clock' | 'log'> {
   readonly source: ConfigurationSource;
   readonly nodeName: string;
   readonly ledger: () => Ledger;
-  /** Whether this node is a member, so that versions can be applied. */
-  readonly inView: () => boolean;
+  /** The members of the active view. Versions can be applied only if there is one. */
+  readonly members: () => readonly NodeId[];
+  readonly witness: () => WitnessStatus | undefined;
   /** Fetches the text with that digest from another member; undefined if no member has it. Never rejects. */
   readonly fetch: (digest: string) => Promise<string | undefined>;
   /** Returns the reasons why this host cannot use that version, one per line. Never rejects. */
@@ -44,6 +48,8 @@ export interface LocalConfig {
   unsettledVoters(): readonly NodeId[];
   /** See Votes.otherVersions. */
   reweighted(): readonly ClusterConfig[];
+  /** Undefined unless that version must wait for the witness. See succession.ts. */
+  succession(next: ClusterConfig): Succession | undefined;
   query(): ConfigVersions;
   /** Checks a version and stores it; resolves with its problems, one line each. Never rejects. */
   prepare(text: string, digest: string): Promise<readonly string[]>;
@@ -72,8 +78,9 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
     nodeName: deps.nodeName,
     current: () => current,
     behind,
-    inView: deps.inView,
+    inView: () => deps.members().length > 0,
     running,
+    succession,
   });
   /** Configurations that were checked here and are stored, by digest. */
   const held = new Map<string, Configuration>([[current.digest, current]]);
@@ -84,6 +91,10 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
 
   function active(): ConfigRecord | undefined {
     return configRecord(deps.ledger());
+  }
+
+  function succession(next: ClusterConfig): Succession | undefined {
+    return unrecordedSuccession(current.config, next, deps.members(), deps.witness());
   }
 
   function use(next: Configuration, record: ConfigRecord): void {
@@ -189,7 +200,11 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
     follow,
     behind,
     unsettledVoters: () => (hasSpareWitness(running) ? unsettledVoters(running, versionsInUse()) : []),
-    reweighted: () => versionsInUse().filter(({ nodes }) => isReweighted(nodes, running.nodes)),
+    reweighted: () =>
+      versionsInUse().filter(
+        (other) => isReweighted(other.nodes, running.nodes) || replacedVoters(other, running).length > 0,
+      ),
+    succession,
     query: () => ({
       inUse: nameFor(current),
       file: file.configuration === undefined ? null : nameFor(file.configuration),

@@ -51,6 +51,7 @@ export interface ConfigManagerDeps extends Pick<NodeContext, 'membership' | 'nex
   /** Rejects with UnavailableError while the reporter does not run the check. */
   readonly checkHost: (what: TextToCheck) => Promise<readonly ConfigProblem[]>;
   readonly use: LocalConfigDeps['use'];
+  readonly witness: LocalConfigDeps['witness'];
   /** Repeats the host checks of the readiness. */
   readonly recheck: () => Promise<void>;
   readonly diskObjections: LocalConfigDeps['hostObjections'];
@@ -102,7 +103,8 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     source,
     nodeName,
     ledger: () => committedLedger(deps.membership().agreement),
-    inView: () => deps.membership().agreement.activeView !== undefined,
+    members: () => deps.membership().agreement.activeView?.members.map(({ id }) => id) ?? [],
+    witness: deps.witness,
     fetch,
     hostObjections: async (next) => {
       const { ports, runDirectory } = deps.node;

@@ -175,19 +175,22 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
   }
 
   /**
-   * While these members were away, a node without a vote may have replaced one of them. The new pair would neither fence
-   * nor admit a removed node, so the vote must not give it quorum. That change requires a vote for a view with the
-   * successor and without the removed node. A view of the other voter alone cannot have made it.
+   * While these members were away, a node without a vote or an unknown node may have replaced one of them. The new pair
+   * would neither fence nor admit a removed node, so the vote must not give it quorum. That change requires a vote for
+   * the successor (config/succession.ts). Until it is active, the removed node is the unknown one and may have the vote.
    */
   function isUseful(members: readonly NodeId[]): boolean {
     if (!count(members, true).quorate) return false;
-    if (deps.config().nodes.every((node) => node.votes > 0) || count(members, false).quorate) return true;
-    if (client?.state.reachable !== true) return false;
-    const { lastVotes } = client.state;
+    const { nodes } = deps.config();
+    const allVote = nodes.every((node) => node.votes > 0);
+    if (count(members, false).quorate || (members.length === nodes.length && !votes().otherVersions))
+      return true;
+    const { reachable = false, lastVotes = [] } = client?.state ?? {};
+    if (!reachable && !allVote) return false;
     const own = lastVotes.filter(({ node }) => members.includes(node));
     // A witness that has forgotten these members may have forgotten the successor too.
     const isHarmless = (node: NodeId): boolean =>
-      own.length > 0 && partnerOf(deps.config().nodes, node) !== undefined;
+      allVote ? nodes.some(({ id }) => id === node) : own.length > 0 && partnerOf(nodes, node) !== undefined;
     return lastVotes.every(
       ({ node, epoch }) => isHarmless(node) || own.some((one) => compareEpochs(one.epoch, epoch) >= 0),
     );

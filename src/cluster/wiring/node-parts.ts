@@ -1,5 +1,6 @@
 /** Constructs the parts of a node and connects them. A callback may refer to a part that is constructed later. */
 
+import type { WitnessStatus } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { skip } from '#src/cluster/base/guard.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
@@ -127,6 +128,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   const configManager = createConfigManager({
     ...shared,
     use: hooks.configChanged,
+    witness: (): WitnessStatus | undefined => quorum.witness(),
     diskObjections: disks.objections,
     checkHost: (what) => reports.part('host').problems(what),
     recheck: (): Promise<void> => watches.fitness.refresh(),

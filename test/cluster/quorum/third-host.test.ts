@@ -11,6 +11,7 @@ import { moveVote } from '#src/config/edit/node-votes.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { Membership } from '#src/membership/membership.ts';
 import { configText } from '#src/sim/daemon-run.ts';
+import type { SimulatedNode } from '#src/sim/node.ts';
 import { THIS_RELEASE } from '#src/wire/abilities.ts';
 import { operate } from '#test/cluster/operations/steps.ts';
 import { isWhole, statusOf } from '#test/cluster/support/cluster.ts';
@@ -76,6 +77,8 @@ async function started(xml: string, ignored: readonly string[] = []): Promise<Wo
 const places = (world: World): readonly string[] =>
   world.config.services.map(({ id }) => `${world.where(id)}`);
 const codes = (world: World, node: number) => statusOf(world, node).conditions?.map(({ code }) => code);
+const printed = (world: World, node: number): readonly string[] =>
+  statusOf(world, node).conditions?.flatMap(({ steps }) => steps.map(commandLine)) ?? [];
 
 function untilOn(world: World, ...nodes: readonly number[]): Promise<unknown> {
   const isThere = () => places(world).every((place) => nodes.includes(Number(place)));
@@ -298,8 +301,7 @@ test('a restarted daemon offers and accepts a new confirmation for DRBD next to 
   await world.run(40_000);
   world.apply({ kind: 'operator', node: 1, verb: 'enable', service });
   await world.run(60_000);
-  const printed = statusOf(world, 1).conditions?.flatMap(({ steps }) => steps.map(commandLine));
-  expect(printed).toContain('picket confirm-down node2');
+  expect(printed(world, 1)).toContain('picket confirm-down node2');
   await confirm(world, 1, 2);
   await untilOn(world, 1);
 });
@@ -340,17 +342,110 @@ describe('a change of the votes', () => {
     expect(await changeTo(world, withoutNode2, 1)).toContain('cannot pass on its vote');
   });
 
-  test('does not remove a voter before the witness has voted for its successor', async () => {
+  /** Node 1 is independent, and the witness has not voted for node 3 since node 2 failed. */
+  async function withUnrecordedSuccessor(): Promise<World> {
     const world = await started(THREE, VOTE_RULES);
     world.apply({ kind: 'leave', node: 3 });
     await world.run(30_000);
     pullCords(world, 2);
     await untilOn(world, 1);
     await world.run(10_000);
-    world.apply({ kind: 'witness', up: false });
+    for (const node of [1, 3]) world.apply({ kind: 'witness', node, up: false });
     world.host(3).startDaemon();
     await world.until('node 3 rejoins', () => statusOf(world, 1).view?.members.length === 2);
+    return world;
+  }
+
+  test('does not remove a voter before the witness has voted for its successor', async () => {
+    const world = await withUnrecordedSuccessor();
     expect(await changeTo(world, withoutNode2, 1, 1)).toContain('cannot pass on its vote');
+  });
+
+  describe('without picket node remove', () => {
+    async function restartWith(world: World, xml: string, nodes: readonly number[]): Promise<void> {
+      for (const node of nodes)
+        world.host(node).disk.put('/etc/picket/cluster.xml', Buffer.from(configText(configOf(xml))));
+      for (const node of nodes) {
+        if (world.host(node).daemon === undefined) world.host(node).startDaemon();
+        else world.apply({ kind: 'restart-daemon', node });
+        await world.run(10_000);
+      }
+    }
+
+    async function push(world: World, xml: string) {
+      const command = { text: configText(configOf(xml)), who: 'root', why: '' };
+      const request = async ({ config }: SimulatedNode) => {
+        const { ok, message, problems } = await config.push(command);
+        return { state: ok ? 'done' : 'refused', message, problems } as const;
+      };
+      const [result] = await operate(world, [{ at: 1, request }]);
+      return result?.state;
+    }
+
+    async function returnInIsolation(world: World): Promise<void> {
+      for (const node of [1, 3]) world.apply({ kind: 'witness', node, up: false });
+      world.apply({ kind: 'split', groups: [[2], [1, 3]] });
+      world.apply({ kind: 'power-on', node: 2 });
+      await world.run(60_000);
+    }
+
+    test('starts nothing twice if the removed voter returns first', async () => {
+      const world = await withUnrecordedSuccessor();
+      await restartWith(world, withoutNode2, [1, 3]);
+      await push(world, withoutNode2);
+      await returnInIsolation(world);
+      await world.until('node 2 takes over', () => `${places(world)}` === '2,2,2', 400_000);
+      await world.run(10_000);
+      world.apply({ kind: 'witness', node: 2, up: false });
+      for (const node of [1, 3]) {
+        world.apply({ kind: 'power-on', node });
+        world.apply({ kind: 'witness', node, up: true });
+      }
+      await world.run(60_000);
+      expect(places(world)).toEqual(['2', '2', '2']);
+      expect(printed(world, 1)).toContain('picket config restore --file');
+    });
+
+    test.each([
+      ['a removal', withoutNode2],
+      ['a move of the vote', textOf(moveVote(THREE, 'node2', 'node3'))],
+    ])('activates %s only after the witness has voted for the successor', async (_, xml) => {
+      const world = await withUnrecordedSuccessor();
+      await restartWith(world, xml, [1, 3]);
+      expect(await push(world, xml)).toBe('refused');
+      expect(printed(world, 1)).toContain('picket witness add 10.20.0.250');
+      for (const node of [1, 3]) world.apply({ kind: 'witness', node, up: true });
+      await world.run(20_000);
+      expect(await push(world, xml)).toBe('done');
+      await returnInIsolation(world);
+      expect([statusOf(world, 2).view, places(world)]).toEqual([null, ['1', '1', '1']]);
+    });
+
+    test('gives no quorum to a replaced voter whose cluster.xml lacks the successor', async () => {
+      const world = await started(THREE, VOTE_RULES);
+      world.apply({ kind: 'leave', node: 3 });
+      await world.run(30_000);
+      expect(await changeTo(world, textOf(removeNode(THREE, configOf(THREE), 'node3')), 1)).toBe('done');
+      await world.run(20_000);
+      pullCords(world, 2);
+      await untilOn(world, 1);
+      await world.run(10_000);
+      const replaced = withoutNode2.replace('config_version="2"', 'config_version="3"');
+      for (const node of [1, 3]) world.apply({ kind: 'witness', node, up: false });
+      await restartWith(world, replaced, [3, 1]);
+      await world.until('node 3 joins', () => statusOf(world, 1).view?.members.length === 2);
+      expect(await push(world, replaced)).toBe('refused');
+      for (const node of [1, 3]) world.apply({ kind: 'witness', node, up: true });
+      await world.run(20_000);
+      expect(await push(world, replaced)).toBe('done');
+      world.apply({ kind: 'witness', node: 2, up: false });
+      await returnInIsolation(world);
+      for (const up of [true, false, true]) {
+        world.apply({ kind: 'witness', node: 2, up });
+        await world.run(20_000);
+      }
+      expect([statusOf(world, 2).view, places(world)]).toEqual([null, ['1', '1', '1']]);
+    });
   });
 
   test('keeps the pair when the witness of nodes without self-fencing is removed', async () => {
@@ -414,9 +509,6 @@ describe('a change of the votes', () => {
 });
 
 describe('the confirmation of all missing nodes', () => {
-  const printed = (world: World, node: number): readonly string[] =>
-    statusOf(world, node).conditions?.flatMap(({ steps }) => steps.map(commandLine)) ?? [];
-
   test.each([
     { name: 'one of three voters', xml: initial(3, { witness: false }), off: [2, 3] },
     { name: 'one of three without watchdogs', xml: initial(3, { witness: false, self: false }), off: [1, 2] },

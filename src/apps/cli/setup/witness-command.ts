@@ -57,6 +57,9 @@ interface Session {
   readonly show: (...lines: readonly string[]) => void;
 }
 
+const DONE: StepResult = { state: 'done', message: 'cluster.xml is unchanged', problems: [] };
+const UNCHANGED: Change = { result: DONE, plan: undefined, apply: async () => DONE };
+
 const SLOW_WATCHDOG =
   'The <watchdog> has no lease, so a failover after a power loss takes longer than with the settings in docs/power-loss.md.';
 
@@ -77,14 +80,17 @@ export function witnessAddCommand(
     const edited = valid(addWitness(active.text, config, address, isSelfFencing));
     const next = good(edited.text);
     if (isSelfFencing && next.watchdog?.lease === undefined) notes.push(SLOW_WATCHDOG);
-    const plan = (): Promise<Change> =>
-      planned(
-        client,
-        edited,
-        active,
-        { ...options, message: `the witness ${address} was set up` },
-        `witness add ${host}`,
-      );
+    const plan = async (): Promise<Change> => {
+      const request = { text: edited.text, name: CLUSTER_FILE, command: `witness add ${host}` };
+      const change = await planChange(client, request, active, {
+        ...options,
+        message: `the witness ${address} was set up`,
+      });
+      // An unfinished change of the voters may be waiting for a new witness, which needs no new version.
+      if (edited.diff.length === 0 && change.result.state === 'refused') return UNCHANGED;
+      accepted(change.result);
+      return change;
+    };
     let change = await plan();
     // The witness may have been started manually.
     if ('why' in witness && (await silentNodes(session, change)).length > 0)
