@@ -22,10 +22,10 @@ function fixture() {
   return { clock, probe, disk, faultAfter };
 }
 
-test('a healthy disk gets 80 writes per hour', async () => {
+test('a healthy disk gets 90 writes per hour', async () => {
   const { probe, faultAfter } = fixture();
   expect(await faultAfter(3_599)).toBeUndefined();
-  expect(probe).toHaveBeenCalledTimes(80);
+  expect(probe).toHaveBeenCalledTimes(90);
 });
 
 test('a read-only disk is reported within a minute, and its repair sooner', async () => {
@@ -44,6 +44,16 @@ test('one slow write is not reported, but a disk that stays slow is', async () =
   probe.mockImplementation(() => pause(clock, 7_000));
   expect(await faultAfter(60)).toBe('a write takes longer than 5 s');
 });
+
+test.each([6, 8, 10, 30])(
+  'a disk that needs %i s for a write is reported within a minute',
+  async (seconds) => {
+    const { clock, probe, faultAfter } = fixture();
+    await faultAfter(1);
+    probe.mockImplementation(() => pause(clock, seconds * 1_000));
+    expect(await faultAfter(57)).toBe('a write takes longer than 5 s');
+  },
+);
 
 test('a write that hangs is reported, and is not repeated', async () => {
   const { probe, faultAfter } = fixture();

@@ -20,8 +20,8 @@ export interface DiskCheck {
   fault(): string | undefined;
 }
 
-/** The nodes learn of a fault within a minute, and a flash card gets fewer than 2,000 small writes per day. */
-const INTERVAL_MS: Millis = 45_000;
+/** The nodes learn of a fault within a minute, including two slow writes. A flash card gets about 2,000 small writes per day. */
+const INTERVAL_MS: Millis = 40_000;
 /** A fault suspends self-fencing, so its end must be detected soon. */
 const RETRY_MS: Millis = 10_000;
 
@@ -60,7 +60,7 @@ export function createDiskCheck({ clock, log, probe, limit }: DiskCheckDeps): Di
     write,
     fault() {
       if (probingSince !== undefined) {
-        if (clock.now() - probingSince > 2 * limit()) record(slow());
+        if (clock.now() - probingSince > (wasSlow ? 1 : 2) * limit()) record(slow());
       } else if (clock.now() >= probeAt) {
         probingSince = clock.now();
         void write(probe).then(() => {
