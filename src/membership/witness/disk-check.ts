@@ -29,7 +29,8 @@ export function createDiskCheck({ clock, log, probe, limit }: DiskCheckDeps): Di
   let fault: string | undefined;
   let probeAt: Millis = -Infinity;
   let wasSlow = false;
-  let probingSince: Millis | undefined;
+  /** Set during a test write. */
+  let overdueAt: Millis | undefined;
   const slow = (): string => `a write takes longer than ${limit() / 1_000} s`;
 
   function record(next: string | undefined): void {
@@ -59,12 +60,12 @@ export function createDiskCheck({ clock, log, probe, limit }: DiskCheckDeps): Di
   return {
     write,
     fault() {
-      if (probingSince !== undefined) {
-        if (clock.now() - probingSince > (wasSlow ? 1 : 2) * limit()) record(slow());
+      if (overdueAt !== undefined) {
+        if (clock.now() > overdueAt) record(slow());
       } else if (clock.now() >= probeAt) {
-        probingSince = clock.now();
+        overdueAt = clock.now() + (wasSlow ? 1 : 2) * limit();
         void write(probe).then(() => {
-          probingSince = undefined;
+          overdueAt = undefined;
         });
       }
       return fault;
