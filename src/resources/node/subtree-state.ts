@@ -33,11 +33,10 @@ export function createSubtreeState(): SubtreeState {
 
 /** Clears the state when the whole service is stopped or started. */
 export function resetSubtrees(state: SubtreeState): void {
-  cancelRetries(state);
-  state.parts.clear();
-  state.failing.clear();
-  state.restarts.clear();
-  state.found.clear();
+  // This runs for most services after each change of the ledger, and `clear` allocates memory even for an empty map.
+  if (state.tries.size > 0) cancelRetries(state);
+  for (const known of [state.parts, state.failing, state.restarts, state.found])
+    if (known.size > 0) known.clear();
   state.inProgress = [];
 }
 
