@@ -20,8 +20,6 @@ export interface Clock {
   after(delay: Millis, fn: () => void): Cancel;
   /** See {@link afterPeriod}. The default is `after`. */
   readonly aligned?: Clock['after'];
-  /** Sets the function that is called in the middle of long work, whose state it must not use. See checkpoint.ts. */
-  readonly whileBusy?: (fn: (() => void) | undefined) => void;
 }
 
 export interface Random {

@@ -6,7 +6,6 @@
  * including defaults, so making a default explicit changes nothing. A resource that moves to another parent is stopped
  * and started again. Reordering siblings changes nothing. A resource always stops or starts with its descendants.
  */
-import { checkpoint } from '#src/base/checkpoint.ts';
 import type { Agent, AgentRegistry } from './agent.ts';
 import type { ResourceConfig, ServiceConfig } from './model.ts';
 import { startOrder, stopOrder, withDescendants } from './resources/order.ts';
@@ -67,7 +66,6 @@ export function serviceDelta(
   after: ServiceConfig,
   agents: AgentRegistry,
 ): ServiceDelta | undefined {
-  checkpoint();
   const found = compareSiblings(before.resources, after.resources, agents);
   const settings = changedSettings(before, after);
   const idsBefore = new Set(stopOrder(before).map(({ id }) => id));

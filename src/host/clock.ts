@@ -1,5 +1,4 @@
 /** The real Clock: the kernel's monotonic clock for decisions, and the wall clock for display. */
-import { onCheckpoint } from '#src/base/checkpoint.ts';
 import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
 
 /** The maximum delay of one timer. A longer delay overflows 32 bits and fires immediately. */
@@ -14,7 +13,6 @@ export function createClock(): Clock {
     wall: () => Date.now(),
     after,
     aligned: createAlignedTimers(),
-    whileBusy: onCheckpoint,
   };
 }
 

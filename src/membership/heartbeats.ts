@@ -79,8 +79,6 @@ export interface HeartbeatExchange {
 }
 
 const GREET_GAP_MS = 20;
-/** A heartbeat that is this late is replaced by a repetition of the previous one. */
-const OVERDUE_MS = 10;
 /** The minimum interval between warnings about a link, which would otherwise repeat every keepalive. */
 const WARN_GAP_MS = 60_000;
 
@@ -107,10 +105,6 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
   let lastStall: { readonly for: Millis; readonly at: Millis } | undefined;
   let failedSends = 0;
   let cancel: Cancel = () => {};
-  /** The last heartbeat, or undefined while the next one is being composed. */
-  let last: Heartbeat | undefined;
-  const lastEchoes = new Map<number, Heartbeat['echoes']>();
-  let repeatedAt = -Infinity;
 
   /** MTUs of this node's interfaces, as in its last heartbeat. */
   let mtus: readonly number[] = [];
@@ -120,14 +114,11 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
   );
 
   /** Sends a heartbeat on a link, to all peers or `only` one. A nonzero `length` pads the packet to that size. */
-  function send(link: number, only?: NodeId, length = 0, compose = deps.compose): void {
+  function send(link: number, only?: NodeId, length = 0): void {
     const socket = sockets.get(link);
     const { peers, local } = links[link] as HeartbeatLink;
     if (socket === undefined) return;
-    last = undefined;
-    const outgoing = compose(link, sequence, { pausedMs, failedSends });
-    last = outgoing;
-    lastEchoes.set(link, outgoing.echoes);
+    const outgoing = deps.compose(link, sequence, { pausedMs, failedSends });
     mtus = outgoing.mtus ?? [];
     let plain = encodeHeartbeat(outgoing);
     const padding = length - overheadOf(local) - plain.length;
@@ -183,21 +174,6 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
     // After a stall longer than a keepalive, do not send a burst to catch up.
     due = Math.max(due + keepalive, now);
     cancel = clock.after(due - now, tick);
-  }
-
-  /**
-   * Repeats the last heartbeat while other work delays `tick`. A new one could announce a half-made change, whereas a
-   * repetition is no worse than a delayed datagram. It ends before warntime, so that an endless loop causes silence.
-   */
-  function repeat(): void {
-    const now = clock.now();
-    const previous = last;
-    if (previous === undefined || now < Math.max(due + OVERDUE_MS, repeatedAt + keepalive)) return;
-    if (now - due > deps.warntime / 2) return;
-    repeatedAt = now;
-    nextSequence();
-    for (const [link, echoes] of lastEchoes)
-      send(link, undefined, 0, () => ({ ...previous, link, sequence, echoes, pausedMs, wall: clock.wall() }));
   }
 
   function receive(packet: Uint8Array, from: Address, link: number): void {
@@ -270,7 +246,6 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
       await binding.start();
       due = clock.now();
       tick();
-      clock.whileBusy?.(repeat);
     },
     unbound: binding.missing,
     greet(peer, link) {
@@ -288,7 +263,6 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
     paths,
     stop() {
       cancel();
-      clock.whileBusy?.(undefined);
       binding.stop();
     },
     counts,

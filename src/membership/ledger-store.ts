@@ -5,7 +5,6 @@
  * with empty state, which makes it wait for the other nodes. A file in a newer format is not corrupt. It contains
  * operators' directives, so the node refuses to start without it.
  */
-import { checkpoint } from '#src/base/checkpoint.ts';
 import type { Files, Log } from '#src/base/ports.ts';
 import { valueText } from '#src/wire/epochs.ts';
 import { LaterFormatError, readStored, writeStored } from '#src/wire/stored.ts';
@@ -70,10 +69,10 @@ export function createLedgerStore(files: Files, directory: DurableDirectory, log
 const written = new WeakMap<LedgerRecord, string>();
 
 function writeRecord(record: LedgerRecord): string {
-  checkpoint();
   const known = written.get(record);
   if (known !== undefined) return known;
-  const fresh = `{"key":${JSON.stringify(record.key)},"stamp":${JSON.stringify(record.stamp)},"value":${valueText(record)}}`;
+  const { key, stamp } = record;
+  const fresh = `{"key":${JSON.stringify(key)},"stamp":${JSON.stringify(stamp)},"value":${valueText(record)}}`;
   written.set(record, fresh);
   return fresh;
 }

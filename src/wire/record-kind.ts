@@ -2,9 +2,7 @@
  * Validates ledger records when they are read. The agreement protocol passes any JSON value on, so a record may come from a
  * faulty or newer version. Reading never throws, because all nodes have the same ledger and would crash together.
  */
-
 import * as v from 'valibot';
-import { checkpoint } from '#src/base/checkpoint.ts';
 
 export interface Reading<T> {
   /** The record, or its safe substitute. */
@@ -26,11 +24,13 @@ export interface RecordKind<T> {
 export function recordKind<T>(interpret: (stored: unknown) => Reading<T>): RecordKind<T> {
   const readings = new WeakMap<object, Reading<T>>();
   function inspect(stored: unknown): Reading<T> | undefined {
-    checkpoint();
     if (stored === undefined || stored === null) return undefined;
     if (typeof stored !== 'object') return interpret(stored);
-    if (!readings.has(stored)) readings.set(stored, interpret(stored));
-    return readings.get(stored);
+    const known = readings.get(stored);
+    if (known !== undefined) return known;
+    const reading = interpret(stored);
+    readings.set(stored, reading);
+    return reading;
   }
   return {
     inspect,

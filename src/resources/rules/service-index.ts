@@ -3,7 +3,6 @@
  * others, and it is rebuilt when cluster.xml changes.
  */
 
-import { checkpoint } from '#src/base/checkpoint.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { withInherited } from '#src/config/services/inherited.ts';
 import { apartGroups } from '#src/config/services/keep-apart.ts';
@@ -145,10 +144,7 @@ export function createServiceIndex(
     yielders: (id) => yielders.get(id) ?? NONE,
     important: services.filter(({ id }) => yielders.has(id)),
     find: (id) => byId.get(id),
-    entry(id) {
-      checkpoint();
-      return entries.get(id);
-    },
+    entry: (id) => entries.get(id),
     set,
     waiting: () => [...waiting].sort(compare),
     on: (node) => [...(owned.get(node) ?? [])].sort(compare),
