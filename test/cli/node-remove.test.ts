@@ -129,6 +129,15 @@ test('without a daemon, a copy requires --force too', async () => {
   });
 });
 
+test('only an unreachable host must be disabled manually', async () => {
+  const advice = /Keep host2 disconnected.*systemctl disable --now picket.*picket key rotate/s;
+  const remove = (dumps: Dumps) => removeHost2(dumps, '<witness address="192.0.2.9"/>', { force: true });
+  const dead = await remove([PAIR, DEAD, PAIR]);
+  expect(dead).toEqual({ hasChanged: true, output: expect.stringMatching(advice) });
+  expect(dead.output).not.toContain('left the cluster');
+  expect((await remove([PAIR, PAIR, PAIR])).output).not.toMatch(advice);
+});
+
 test('the dead host of a pair with a witness is referred to its replacement', async () => {
   expect(await removeHost2([PAIR, DEAD], `<witness address="192.0.2.9"/>${SERVICE}`)).toEqual({
     hasChanged: false,

@@ -27,9 +27,10 @@ export function addNode(
   node: NodeAnswers,
   holders: readonly CopyHolders[] = [],
   isUpgraded = true,
+  highestNodeId = 0,
 ): EditedText | Problem {
-  // A new node gets an ID above all existing ones, so that gaps left by removed nodes are not reused.
-  const id = Math.max(...config.nodes.map((one) => one.id)) + 1;
+  // The witness identifies a node by its ID, so a removed host could take the vote of a new node with the same ID.
+  const id = Math.max(highestNodeId, ...config.nodes.map((one) => one.id)) + 1;
   const grown = {
     ...shapeOf(config),
     nodes: config.nodes.length + 1,

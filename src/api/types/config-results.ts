@@ -43,6 +43,7 @@ export const ConfigDocument = object({
   stored: optional(text('Path of the copy with passwords, readable only by root')),
   file: nullable(object({ path: text(), ...version }, 'The file on this node; null if it is unusable')),
   changing: list(text(), 'Services that still run with an older version'),
+  highestNodeId: optional(integer('Highest ID of any node that has run, including removed nodes')),
 });
 
 export type ConfigVersion = Infer<typeof ConfigVersion>;

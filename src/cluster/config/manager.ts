@@ -26,7 +26,7 @@ import { createRedactor, type Redactor } from '#src/config/secrets/redactor.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 import { findService } from '#src/config/services/find.ts';
 import { sameMember } from '#src/membership/epoch.ts';
-import { committedLedger, lostAmong } from '#src/membership/ledger.ts';
+import { committedLedger, lostAmong, nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, Member, View } from '#src/membership/types.ts';
 import { hostObjections } from '#src/resources/node/host-objections.ts';
 import { createResourceRunner } from '#src/resources/node/resource-runner.ts';
@@ -171,8 +171,10 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
 
   function document(configuration: Configuration, entry: HistoryEntry): ConfigDocument {
     const { config, digest, text } = configuration;
-    const record = configRecord(deps.membership().agreement.ledger);
+    const { ledger } = deps.membership().agreement;
+    const record = configRecord(ledger);
     const { file } = localConfig;
+    const ids = [...ledger.keys()].flatMap((key) => (key.startsWith('node:') ? Number(key.slice(5)) : []));
     return {
       version: config.version,
       digest,
@@ -185,6 +187,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
       file:
         file === undefined ? null : { path: source.path, version: file.config.version, digest: file.digest },
       changing: record?.digest === digest ? record.changing.map(({ service }) => service) : [],
+      highestNodeId: Math.max(0, ...ids.filter((id) => nodeRecord(ledger, id).incarnation !== undefined)),
     };
   }
 

@@ -335,6 +335,41 @@ describe('a change of the votes', () => {
     expect([places(world), world.host(1).losses, world.host(3).losses]).toEqual([before, 0, 0]);
   });
 
+  test('does not give the ID of a removed node to a new node', async () => {
+    const world = await started(THREE, VOTE_RULES);
+    pullCords(world, 3);
+    await untilOn(world, 1, 2);
+    const pair = textOf(removeNode(THREE, configOf(THREE), 'node3'));
+    expect(await changeTo(world, pair, 1)).toBe('done');
+    await world.run(20_000);
+    const shown = world.host(1).daemon?.config.show();
+    await world.run(1_000);
+    const { highestNodeId } = (await shown) ?? {};
+    const grown = textOf(addNode(pair, configOf(pair), answers(3, true), [], true, highestNodeId));
+    expect(configOf(grown).nodes.map(({ id }) => id)).toEqual([1, 2, 4]);
+  });
+
+  test('continues after a confirmation if the witness has voted for a removed node more recently', async () => {
+    const world = await started(THREE, VOTE_RULES);
+    world.apply({ kind: 'leave', node: 2 });
+    await world.run(30_000);
+    world.apply({ kind: 'witness', up: false });
+    world.host(2).startDaemon();
+    await world.until('node 2 rejoins', () => statusOf(world, 1).view?.members.length === 3);
+    world.apply({ kind: 'leave', node: 3 });
+    await world.run(30_000);
+    expect(await changeTo(world, textOf(removeNode(THREE, configOf(THREE), 'node3')), 1)).toBe('done');
+    pullCords(world, 1, 2);
+    world.apply({ kind: 'witness', up: true });
+    world.apply({ kind: 'power-on', node: 2 });
+    await world.run(120_000);
+    expect(statusOf(world, 2).witness).toMatchObject({ reachable: true, ours: false });
+    expect(printed(world, 2)).toContain('picket confirm-down node1');
+    await confirm(world, 2, 1);
+    await untilOn(world, 2);
+    await world.until('the vote', () => statusOf(world, 2).witness?.ours === true);
+  });
+
   test('does not remove a voter without the witness', async () => {
     const world = await withoutVoter();
     world.apply({ kind: 'witness', up: false });

@@ -61,7 +61,8 @@ interface Session extends Standing {
   readonly options: ChangeOptions;
   /** This host's file, if an interrupted change has left it newer than the active version. */
   readonly unfinished?: EditedText;
-  /** These two are absent if picketd is not running on this host. */
+  /** These three are absent if picketd is not running on this host. */
+  readonly highestNodeId?: number | undefined;
   readonly operation?: Operation;
   readonly digest?: string;
   /** Sets a step that follows a successful change, and must not run during its operation. It returns the exit code. */
@@ -114,7 +115,7 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
       const status = await session.client?.status();
       const isUpgraded = status?.nodesToUpgrade === undefined;
       const holders = await Promise.all(all.map((host) => holdersOn(host.shell, config)));
-      edited = valid(addNode(text, config, node, holders.flat(), isUpgraded));
+      edited = valid(addNode(text, config, node, holders.flat(), isUpgraded, session.highestNodeId));
       secrets = passwordFiles([node]);
     }
     const grown = good(edited.text);
@@ -221,9 +222,12 @@ export function nodeRemoveCommand(
       throw new CliError(
         `${node.name} must leave the cluster first, but the SSH login as root failed (${leaving.why}). On that node, run: systemctl disable --now picket`,
       );
+    const notes = 'why' in leaving ? unreachableLines(node.name, witness !== undefined) : [];
+    for (const line of notes) printError(line);
     return applyChange(session, {
       edited,
       why: `node ${node.name} was removed`,
+      ...(notes.length > 0 && { details: { notes: notes.map((line) => line.trim()) } }),
       hosts,
       dropCopies: options.force === true,
       async losses() {
@@ -232,14 +236,26 @@ export function nodeRemoveCommand(
         return droppedCopies(config, node, kept.flat(), own);
       },
       async prepare() {
+        if ('why' in leaving) return;
         // A clean stop moves the node's services away and avoids a fence.
-        if ('shell' in leaving)
-          await runOnNode({ name: node.name, shell: leaving.shell }, 'systemctl disable --now picket');
+        await runOnNode({ name: node.name, shell: leaving.shell }, 'systemctl disable --now picket');
         if (options.json !== true) print(`${node.name} left the cluster`);
       },
     });
   };
   return inSession(client, `node remove ${name}`, options, remove, setupPorts);
+}
+
+/** The witness does not respond to a host with the old key, even after it has lost its record of the successor. */
+function unreachableLines(name: string, hasWitness: boolean): readonly string[] {
+  return [
+    `warning: cannot disable Picket on ${name}, because the SSH login as root failed`,
+    `  With its old cluster.xml, ${name} could fence the other nodes and start their services a second time.`,
+    `  Keep ${name} disconnected from all networks and shared storage until it is reinstalled, or you have run there: systemctl disable --now picket`,
+    ...(hasWitness
+      ? [`  To exclude ${name} from the witness, run after the removal: picket key rotate`]
+      : []),
+  ];
 }
 
 function inSession(
@@ -265,9 +281,9 @@ function inSession(
     const code = await withOperation(client, { kind: 'node-change', command }, options, async (operation) => {
       await operation.enter(true);
       // The new node receives the text directly, so it must include the secrets.
-      const { stored = CLUSTER_FILE, file, version, digest } = await client.config.show();
+      const { stored = CLUSTER_FILE, file, version, digest, highestNodeId } = await client.config.show();
       const text = await readConfig(createFiles(), stored);
-      const session = { ...common, text, operation, digest };
+      const session = { ...common, text, operation, digest, highestNodeId };
       if (file === null || file.version <= version) return work(session);
       const newer = await readConfig(createFiles(), file.path);
       return work({ ...session, unfinished: { text: newer, diff: await compareTexts(text, newer) } });
