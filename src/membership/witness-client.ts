@@ -151,7 +151,10 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     pending.set(sequence, { wish, witness, at: clock.now() });
     const { id: node, incarnation } = self;
     const vote = wish && { ...wish, lease: 2 * deadtime };
-    const vouched = (deps.vouched?.() ?? []).filter((id) => !wish?.members.includes(id));
+    // A proposal that this node could not store may have taken the vote from a member of its view.
+    const vouched = (deps.vouched?.() ?? []).filter(
+      (id) => !wish?.members.includes(id) || !holders.includes(id),
+    );
     for (const id of vouched) vouchedIn.set(id, sequence);
     const plain = encodeWitnessRequest({ node, incarnation, sequence, witness, vote, vouched });
     for (const sealer of requests) socket?.send(sealer.seal(plain), address);
