@@ -76,6 +76,12 @@ test.each([
     'recommended 99001866 load witness-slow +34.2 leave:1/11.8 +2.6 data-hangs:1 +0.2 data-disk:1/6.2',
     ['storage-fence'],
   ],
+  ['recommended 102000121 witness +48.8 daemons +23.6 mainboard:2', ['no-proof']],
+  [
+    'recommended 102000415 load daemon:1/10.4 +10 disk-read-only:2/38.6 +22.8 cable +10.2 lan:2/59.8',
+    ['isolated-host'],
+  ],
+  ['recommended 102000511 feeder:2 +48.4 data-hangs:1 +14.6 migrate:1 +0.2 daemon-hangs:1', ['no-proof']],
   ['no-witness 7 daemon-hangs:1', ['no-keeper']],
   ['recommended 1 witness/60 cords:1', ['isolated-host']],
   ['recommended 1 cable +15 cords:1', ['no-proof']],

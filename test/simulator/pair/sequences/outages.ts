@@ -53,11 +53,15 @@ function obstacleOn(site: Site, device: Device, node: number): Obstacle | undefi
   const isWitnessProof = history.hasWitness(node) && !history.mayBeIndependent(peer.id);
   const needsFence = remote.role === 'Primary' && drbd.disks.speed(peer.id) === 'hangs';
   if (!isHeard || !works(peer) || needsFence) {
-    if (config.quorum.witness === undefined) {
-      if (!history.hasMetPeer(node)) return 'lone-start';
-    } else if (!history.hasWitness(node) && !history.mustBeIndependent(node)) return 'no-quorum';
+    const isConfigured = config.quorum.witness !== undefined;
+    if (isConfigured && !history.hasWitness(node) && !history.mustBeIndependent(node)) return 'no-quorum';
+    // Under the two-node rule, the peer may have stored commands while this daemon was down.
+    const isTwoNode = !isConfigured || (!history.hasWitness(node) && history.mayBeIndependent(peer.id));
+    if (isTwoNode && !history.hasMetPeer(node)) return 'lone-start';
     // Without a daemon, nothing detects the guest's failure. A host that cannot write reports it only for its last guest.
-    const isInUse = isHeard && device.connected && remote.role === 'Primary' && role !== 'Primary';
+    const isOnPeer =
+      role !== 'Primary' || device.services.some((id) => site.world.where(id).includes(peer.id));
+    const isInUse = isHeard && device.connected && remote.role === 'Primary' && isOnPeer;
     const hasGuest = config.services.some(({ id }) => site.world.bridges.reaches(id, peer.id));
     const isHidden = isManaged(peer)
       ? !canStore(peer) && hasGuest
