@@ -1,4 +1,8 @@
-/** Writes and reads the subset of GNU tar that a backup needs: regular files of any size, without directories. */
+/**
+ * Writes and reads the subset of GNU tar that a backup needs: regular files of any size, without directories.
+ * `tar-stream` 3.3.0 is not simpler, because it can write PAX headers, which Picket 0.3.0 cannot read, and using
+ * it only for reading would add 13 packages and a stream adapter to save about 20 lines.
+ */
 import { buffer } from 'node:stream/consumers';
 import { fail } from '#src/admin/storage/node.ts';
 
