@@ -1,4 +1,5 @@
 /** Runs the `check` command of a `process` resource, which verifies that the running program is healthy. */
+import { backoff } from '#src/base/backoff.ts';
 import { durationText } from '#src/base/elapsed-time.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
 import type { MonitorResult, Operation, OperationResult } from '#src/config/agent.ts';
@@ -30,7 +31,7 @@ export async function untilHealthy(
       reason: `not healthy within ${durationText(operation.timeout)}: ${why}`,
     };
   };
-  for (let wait = CHECK_PAUSE_MS; ; wait = Math.min(2 * wait, 1_000)) {
+  for (let attempt = 0; ; attempt++) {
     const left = end - clock.now();
     const { status, reason: why } = await runCheck(
       operation,
@@ -41,6 +42,7 @@ export async function untilHealthy(
     if (operation.cancel.aborted) return { ok: false, timedOut: false, reason: 'canceled' };
     if (!isAlive())
       return { ok: false, timedOut: false, reason: `the program exited during startup; ${why}` };
+    const wait = backoff(CHECK_PAUSE_MS, 1_000, attempt);
     if (end - clock.now() <= wait) return late(why);
     await pause(clock, wait, operation.cancel);
     // On a busy host, the pause may overrun and leave too little time for a meaningful check.

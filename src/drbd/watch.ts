@@ -2,6 +2,7 @@
  * Watches all DRBD resources on this host with one `drbdsetup events2` process. Queries are served from a cache until
  * an event arrives, so monitoring idle devices starts no processes.
  */
+import { backoff } from '#src/base/backoff.ts';
 import type {
   Cancel,
   Clock,
@@ -71,7 +72,7 @@ export function createDrbdWatch(
   const changed = new Set<string>();
   /** Whether events are arriving, so that the cached result is valid until the next one. */
   let following = false;
-  let pauseNext = FIRST_PAUSE_MS;
+  let restarts = 0;
   let warned = false;
   /** Changes that have not yet been reported to the listeners. */
   const pending = new Set<string | undefined>();
@@ -108,11 +109,10 @@ export function createDrbdWatch(
       (how) => {
         following = false;
         notifyAll();
-        if (clock.now() - began >= STEADY_MS) pauseNext = FIRST_PAUSE_MS;
+        if (clock.now() - began >= STEADY_MS) restarts = 0;
         if (!warned) log.warn({ how }, 'DRBD event stream ended; polling the resources instead');
         warned = true;
-        clock.after(pauseNext, follow);
-        pauseNext = Math.min(2 * pauseNext, LONGEST_PAUSE_MS);
+        clock.after(backoff(FIRST_PAUSE_MS, LONGEST_PAUSE_MS, restarts++), follow);
       },
     );
   }

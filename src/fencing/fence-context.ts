@@ -1,4 +1,5 @@
 /** The context of the fence machine, and the functions that interpret the results of its actors. */
+import { backoff } from '#src/base/backoff.ts';
 import { errorMessage, type Millis } from '#src/base/ports.ts';
 import type { FenceMethod } from '#src/config/model.ts';
 import type { AttemptFailure, Postponed, PowerCheck, PowerOffResult, Proof } from '#src/fencing/attempt.ts';
@@ -77,7 +78,7 @@ export function initialContext(request: FenceRequest): FenceContext {
 
 /** Returns the delay after a number of failed rounds, which starts at 1 s and doubles up to 60 s. */
 export function backOff(fruitless: number): Millis {
-  return Math.min(LONGEST_PAUSE, FIRST_PAUSE * 2 ** Math.max(0, Math.min(fruitless, 30) - 1));
+  return backoff(FIRST_PAUSE, LONGEST_PAUSE, Math.max(0, fruitless - 1));
 }
 
 /** The delay before the next round. It is shortened so that a corrected password takes effect as early as possible. */

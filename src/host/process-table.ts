@@ -2,7 +2,9 @@
  * Identifies processes through /proc, because a PID alone may have been reused. Reading /proc/PID/stat waits while that
  * process is in exec, which can hang on storage, so it is read only for processes that Picket has started.
  */
+
 import { readdirSync, readFileSync } from 'node:fs';
+import { backoff } from '#src/base/backoff.ts';
 import type { Millis, ProcessId } from '#src/base/ports.ts';
 
 interface ProcessLine {
@@ -53,9 +55,9 @@ export function groupAlive(leader: ProcessId): boolean {
 /** Waits for all members of the group to exit. Returns false after the timeout or a cancellation. */
 export async function groupGone(group: ProcessId, within: Millis, cancel?: AbortSignal): Promise<boolean> {
   const deadline = performance.now() + within;
-  for (let pause = 5; groupAlive(group); pause = Math.min(2 * pause, 100)) {
+  for (let attempt = 0; groupAlive(group); attempt++) {
     if (performance.now() >= deadline || cancel?.aborted === true) return false;
-    await new Promise((wake) => setTimeout(wake, pause));
+    await new Promise((wake) => setTimeout(wake, backoff(5, 100, attempt)));
   }
   return true;
 }

@@ -2,6 +2,7 @@
  * Detects guests that die, with one event subscription per libvirt URI, which is renewed if it ends. `virsh event` needs
  * 20 MiB, so it runs only if libvirt's socket cannot be used.
  */
+import { backoff } from '#src/base/backoff.ts';
 import type { Cancel, Clock, Commands, Log, Millis } from '#src/base/ports.ts';
 import { BY_GUEST, LIFECYCLE, subscribe } from './domain-events.ts';
 import { VIRSH_ENVIRONMENT } from './virsh.ts';
@@ -37,7 +38,7 @@ export function createEventListener(
 ): EventListener {
   const listeners = new Map<string, Set<Listener>>();
   const poweredOff = new Set<string>();
-  let pauseNext = FIRST_PAUSE_MS;
+  let restarts = 0;
   let warned = false;
   let stop: Cancel = () => {};
 
@@ -47,11 +48,10 @@ export function createEventListener(
       settled();
       poweredOff.clear();
       notifyAll();
-      if (clock.now() - begun >= STEADY_MS) pauseNext = FIRST_PAUSE_MS;
+      if (clock.now() - begun >= STEADY_MS) restarts = 0;
       if (!warned) log.warn({ how }, 'libvirt event stream ended; relying on periodic monitors');
       warned = true;
-      stop = clock.after(pauseNext, listen);
-      pauseNext = Math.min(2 * pauseNext, LONGEST_PAUSE_MS);
+      stop = clock.after(backoff(FIRST_PAUSE_MS, LONGEST_PAUSE_MS, restarts++), listen);
     };
     let end: Cancel = subscribe({ clock, commands }, uri, LIFECYCLE, {
       event: handle,

@@ -9,6 +9,7 @@
  * | its members changed within a keepalive | the rest of a partition will follow  | a keepalive               |
  * | a live peer cannot participate yet     | the view would mark the peer as lost | a deadtime per peer       |
  */
+import { backoff } from '#src/base/backoff.ts';
 import type { Millis, Random } from '#src/base/ports.ts';
 import { includesMember } from './epoch.ts';
 import type { MembershipConfig } from './membership-types.ts';
@@ -149,7 +150,7 @@ export function createDuelDelay(
   let duels = 0;
   return {
     othersView(now) {
-      const ceiling = Math.min(deadtime, keepalive * 2 ** duels);
+      const ceiling = backoff(keepalive, deadtime, duels);
       at = now;
       pause = ceiling / 2 + random.below(Math.ceil(ceiling / 2) + 1);
     },

@@ -1,6 +1,7 @@
 /**
  * Periodically checks whether this node should propose a view, and proposes it. The rules are in proposal-policy.ts.
  */
+import { backoff } from '#src/base/backoff.ts';
 import { afterPeriod, type Cancel, type Clock, type Log, type Millis, type Random } from '#src/base/ports.ts';
 import type { Admission, AdmissionDeps } from './admission.ts';
 import type { Detector } from './detector.ts';
@@ -224,7 +225,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
       for (const { id } of members) admission.able(id);
     } else {
       const now = clock.now();
-      const ceiling = Math.min(config.deadtime, config.keepalive * 2 ** failures++);
+      const ceiling = backoff(config.keepalive, config.deadtime, failures++);
       const pause = ceiling / 2 + deps.random.below(Math.ceil(ceiling / 2) + 1);
       // The proposal already waited for a member that is now excluded, so no further backoff is needed.
       const hasWaited = now - askedAt >= config.warntime && !sameMembers(candidates(now), members);

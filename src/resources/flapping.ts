@@ -2,6 +2,7 @@
  * Tracks flapping services, which keep failing soon after a restart. Each restart in such a series is delayed longer,
  * and after several of them the service moves to another node. A series ends once the service has run for a minute.
  */
+import { backoff } from '#src/base/backoff.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { Flapping, ServiceEntry } from './service-entry.ts';
 
@@ -31,7 +32,7 @@ export function anotherFailure(
   if (!continues) return { since: now, count: 1, here: 1, total, node, last: now, next: now, why };
   const count = series.count + 1;
   const here = series.node === node ? series.here + 1 : 1;
-  const next = now + Math.min(FIRST_PAUSE * 2 ** (count - 2), LONGEST_PAUSE);
+  const next = now + backoff(FIRST_PAUSE, LONGEST_PAUSE, count - 2);
   return { since: series.since, count, here, total, node, last: now, next, why };
 }
 

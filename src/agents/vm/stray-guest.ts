@@ -3,6 +3,7 @@
  * or another tool such as `xl create` started the guest. A guest wrongly reported as stopped would be started
  * elsewhere.
  */
+import { backoff } from '#src/base/backoff.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { xenDomain } from '#src/libvirt/xl.ts';
@@ -23,10 +24,10 @@ const LONGEST_PAUSE_MS: Millis = 500;
 export async function strayGuest(guest: Guest): Promise<string | undefined> {
   const { clock } = guest.operation.ports;
   const end = clock.now() + ENDING_MS;
-  for (let pause = FIRST_PAUSE_MS; ; pause = Math.min(2 * pause, LONGEST_PAUSE_MS)) {
+  for (let attempt = 0; ; attempt++) {
     const why = await findStray(guest);
     if (why === undefined || clock.now() >= end || guest.cancelled() || guest.left() <= 0) return why;
-    await guest.wait(pause);
+    await guest.wait(backoff(FIRST_PAUSE_MS, LONGEST_PAUSE_MS, attempt));
   }
 }
 

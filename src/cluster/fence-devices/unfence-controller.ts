@@ -4,6 +4,7 @@
  * disks, because another node may be about to fence it, or a majority may be running without it. The agents are
  * canceled when the view ends.
  */
+import { backoff } from '#src/base/backoff.ts';
 import { sameJson } from '#src/base/json.ts';
 import type { Cancel, Millis } from '#src/base/ports.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
@@ -123,7 +124,7 @@ export function createUnfenceController(deps: UnfenceControllerDeps): UnfenceCon
       deps.emit({ name: 'unfence.failed', node: deps.nodeName, message });
     }
     lastFailure = { attempts, why, since: lastFailure?.since ?? clock.wall() };
-    const wait = Math.min(FIRST_PAUSE_MS * 2 ** (attempts - 1), LONGEST_PAUSE_MS);
+    const wait = backoff(FIRST_PAUSE_MS, LONGEST_PAUSE_MS, attempts - 1);
     const cancel = clock.after(wait, () => {
       next = undefined;
       follow();

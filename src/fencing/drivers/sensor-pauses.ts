@@ -1,4 +1,5 @@
 /** Limits the logins of a sensor reader, because BMCs log each one. */
+import { backoff } from '#src/base/backoff.ts';
 import type { Clock, Millis } from '#src/base/ports.ts';
 
 /** The first pause after a failure. Any IPMI session that the failure left open expires within this time. */
@@ -19,7 +20,7 @@ export function sensorPauses(clock: Clock): SensorPauses {
   return {
     isPaused: () => clock.now() < until,
     pause(duration) {
-      until = clock.now() + (duration ?? Math.min(LONG_PAUSE, AFTER_FAILURE * 2 ** failures++));
+      until = clock.now() + (duration ?? backoff(AFTER_FAILURE, LONG_PAUSE, failures++));
     },
     succeeded() {
       failures = 0;

@@ -2,6 +2,7 @@
  * Decides whether a target is due an alert, by comparing the current problems with what the target has received. No
  * alert is ever queued, so a retry always reports the current state. An outage is current until it is reported.
  */
+import { backoff } from '#src/base/backoff.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { Announced, Problem } from '#src/cluster/base/alert-report.ts';
 import type { Alert, AlertSeverity } from './alert.ts';
@@ -127,7 +128,7 @@ export function dueAlert(situation: Situation): Due | undefined {
   if (outages.some((one) => !known.some((id) => id.startsWith(seriesOf(one))))) return due('changed', last);
   const added = isImproving ? 'ok' : worstOf(news);
   const gap = added !== 'critical' && outages.length > 0 ? GAPS_MS.repeat : added !== 'ok' && GAPS_MS[added];
-  if (gap && age >= Math.min(gap.first * 2 ** counts.additions, gap.longest))
+  if (gap && age >= backoff(gap.first, gap.longest, counts.additions))
     return due('changed', last, { additions: counts.additions + 1 });
   return !isImproving && current !== 'ok' && remind > 0 && age >= remind ? due('persists', last) : undefined;
 }

@@ -1,4 +1,5 @@
 /** Sends the alerts for one target. One delivery is in progress at a time, and a failed one is retried until it is obsolete. */
+import { backoff } from '#src/base/backoff.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { Announced, Problem } from '#src/cluster/base/alert-report.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -144,7 +145,7 @@ export function createRecipient(deps: RecipientDeps): Recipient {
       if (failed === undefined) log.warn({ target: name }, `cannot send an alert: ${failure.message}`);
       const attempts = failed?.attempts ?? 0;
       const longest = target.kind === 'program' ? LONGEST_PROGRAM_RETRY_MS : LONGEST_RETRY_MS;
-      const delay = failure.retry ? Math.min(FIRST_RETRY_MS * 2 ** attempts, longest) : REFUSED_MS;
+      const delay = failure.retry ? backoff(FIRST_RETRY_MS, longest, attempts) : REFUSED_MS;
       failed = { failure, attempts: attempts + 1, retryAt: clock.now() + delay };
     }
     deps.attempted();

@@ -2,7 +2,9 @@
  * Tests the connections and ports through which this node would migrate guests. Each test may be an SSH login, so the guests share
  * it, and it is rare while it succeeds.
  */
+
 import type { PeerReach } from '#src/api/types/guest-checks.ts';
+import { backoff } from '#src/base/backoff.ts';
 import { sameJson } from '#src/base/json.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { mapTexts } from '#src/base/safe-text.ts';
@@ -231,7 +233,7 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
       // A timeout may only mean that a host is busy, so it takes twice as many to cause a warning.
       const weight = faults.every(({ timedOut }) => timedOut) ? 0.5 : 1;
       peer.failures = faults.length === 0 ? 0 : peer.failures + weight;
-      const retry = Math.min(RETRY_MS * 2 ** Math.ceil(peer.failures - 1), LONGEST_RETRY_MS);
+      const retry = backoff(RETRY_MS, LONGEST_RETRY_MS, Math.ceil(peer.failures - 1));
       peer.dueAt = clock.now() + (faults.length === 0 ? INTERVAL_MS : retry);
       if (change !== 'settings' || peer.failures !== 1) return;
       peer.failures = FAILURES_TO_WARN - 1;

@@ -2,6 +2,7 @@
  * Decides how long a node is avoided after a service failed on it. The other nodes are tried first. Then the same node
  * is retried with increasing delays, so that a transient error never leaves a service down permanently.
  */
+import { backoff } from '#src/base/backoff.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { Failure, ServiceEntry } from '#src/resources/service-entry.ts';
 
@@ -76,7 +77,7 @@ export function failureStanding(
   const there = failures.filter((failure) => failure.node === node).sort((a, b) => a.at - b.at);
   const last = there.at(-1);
   if (last === undefined) return undefined;
-  const pause = last.worthATry === true ? 0 : Math.min(FIRST_PAUSE * 2 ** (there.length - 1), failureTimeout);
+  const pause = last.worthATry === true ? 0 : backoff(FIRST_PAUSE, failureTimeout, there.length - 1);
   if (now < last.at - pause) return undefined;
   const retryAt = last.at + pause;
   return { ...last, retryAt, recent: now < last.at + failureTimeout };

@@ -1,5 +1,7 @@
 /** Aborts the backup job and thaws the guest. It works from the record alone, so it also follows a killed helper. */
+
 import { fail } from '#src/admin/storage/node.ts';
+import { backoff } from '#src/base/backoff.ts';
 import { errorMessage, type Millis, pause } from '#src/base/ports.ts';
 import { commandFile } from '#src/host/installation.ts';
 import { type BackupRecord, bootTime, JOB_SOCKET, readBackupRecord } from '#src/libvirt/backup-record.ts';
@@ -78,7 +80,7 @@ export async function release(context: Context, timeout: Millis): Promise<void> 
   const record = await readBackupRecord(files, paths);
   if (record === undefined || record.phase === 'over') return;
   const end = clock.now() + timeout;
-  for (let delay = FIRST_PAUSE_MS; ; delay = Math.min(2 * delay, LONGEST_PAUSE_MS)) {
+  for (let attempt = 0; ; attempt++) {
     try {
       await releaseOnce(context, record);
       break;
@@ -87,7 +89,7 @@ export async function release(context: Context, timeout: Millis): Promise<void> 
         fail(
           `${errorMessage(error)}. To release the guest manually, run on its node: virsh domjobabort ${guest}; virsh domfsthaw ${guest}`,
         );
-      await pause(clock, delay);
+      await pause(clock, backoff(FIRST_PAUSE_MS, LONGEST_PAUSE_MS, attempt));
     }
   }
   const excusedUntil = record.mayBeFrozen ? bootTime(clock) + AFTER_THAW_MS : record.excusedUntil;

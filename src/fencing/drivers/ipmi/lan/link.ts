@@ -2,6 +2,7 @@
  * A UDP socket to one BMC. Requests are repeated until a response arrives, because datagrams can be lost. Every copy
  * delays a slow BMC further, so the intervals and timeouts grow with the measured response time.
  */
+import { backoff } from '#src/base/backoff.ts';
 import type { Address, Cancel, Clock, Datagrams, Millis } from '#src/base/ports.ts';
 
 /** The timeout for a response. */
@@ -119,7 +120,7 @@ export async function openLink(
       seen.response && !exact ? Math.max(within, 2 * firstRepeat() - FIRST_REPEAT) : within;
     // The intervals are added up instead of reading the clock, so that a stall of this process causes no timeout.
     const schedule = (left: Millis): void => {
-      const interval = Math.max(firstRepeat(), Math.min(firstRepeat() * 2 ** (sent - 1), LONGEST_PAUSE));
+      const interval = Math.max(firstRepeat(), backoff(firstRepeat(), LONGEST_PAUSE, sent - 1));
       const pause = Math.min(left, interval);
       timer = clock.after(pause, () => round(left - pause));
     };
