@@ -12,7 +12,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 45
     # The integration tests install Debian packages, and create namespaces, control groups and loop devices.
     # The disks of the lab's hosts are overlays in /tmp, which therefore cannot be on the container's own overlay.
     container:

@@ -356,11 +356,11 @@ export interface ConfigProblem {
   readonly excerpt?: readonly string[];
   /** Set for a structural error, which the schema also detects. */
   readonly structural?: true;
-  /** Set by every host check. Absent in problems reported by older versions of Picket. */
+  /** Set by every host check. */
   readonly area?: Area;
   /** Identifies the few problems that another check also covers. */
   readonly code?: 'unit-enabled' | 'libvirt-guests-enabled';
-  /** The code of the host check. Absent in problems reported by older versions of Picket. */
+  /** The code of the host check. */
   readonly check?: string;
   /** The check did not finish, so it has not passed. */
   readonly timedOut?: true;

@@ -53,7 +53,6 @@ export async function checkHost(
   }));
 }
 
-/** Sets a default area. Without one, the problem would be classified by its text, as for an older daemon. */
 export function withArea(problem: ConfigProblem): ConfigProblem {
   return { area: 'cluster.xml', ...problem };
 }

@@ -1,6 +1,6 @@
 /**
  * Derives the problems of a host from its facts. The daemon raises the errors among them as conditions
- * (reporting/diagnostics/host-watch.ts). `picket doctor` prints all of them, also for an older daemon or without one.
+ * (reporting/diagnostics/host-watch.ts). `picket doctor` prints all of them, also without a daemon.
  */
 import type { HostFacts } from '#src/api/types/host-facts.ts';
 import { listed } from '#src/conditions/format.ts';

@@ -21,7 +21,6 @@ const EXPORT: Export = {
 const CONTINUED = { tracking: { state: 'continued' } } as const;
 
 test.each<[Partial<Export>, string, boolean]>([
-  [{}, 'earlier version', false],
   [{ consistency: 'stopped' }, 'stopped', false],
   [{ tracking: { state: 'off', reason: 'refused' } }, 'refused', false],
   [{ ...CONTINUED, uuid: 'other' }, 'other disks', true],

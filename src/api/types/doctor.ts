@@ -117,7 +117,7 @@ export const DoctorNode = object({
 export type PortReport = Infer<typeof PortReport>;
 export const PortReport = object({
   tests: list(PortTest, 'The TCP ports that the configuration needs between the members'),
-  tooOld: list(text(), 'Members whose version does not support the tests'),
+  tooOld: list(text(), 'Always empty'),
   silent: optional(list(text(), 'Members that did not list their ports in time')),
 });
 

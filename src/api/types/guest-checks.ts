@@ -31,7 +31,7 @@ export interface HostGuests {
 export interface FitQuestion {
   readonly guests: readonly {
     readonly definition: string;
-    /** See HostGuest. Only older versions read it. */
+    /** Unused, but 0.3.0 requires it. */
     readonly runningCpu: string;
     /** The value of `ignore_cpu_features`. */
     readonly ignoredFeatures?: readonly string[];

@@ -53,7 +53,7 @@ const Announced = object({
   rises: number(),
 });
 
-/** The keys are those of `keyOf` in alerts/announcements.ts. */
+/** The keys are those of `keyOf` in reporting/alerts/store.ts. */
 export const Announcements = record(Announced);
 
 export type AlertReport = Infer<typeof AlertReport>;

@@ -271,7 +271,7 @@ const LockspaceStart = object({
   members: numbers,
   fresh: numbers,
   left: numbers,
-  /** See LockspacePlan. Earlier versions omit it, so that every journal is replayed. */
+  /** See LockspacePlan. */
   clean: optional(numbers),
 });
 

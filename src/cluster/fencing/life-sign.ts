@@ -57,9 +57,8 @@ export function createLifeSign({ files, path, boot, mayAct, silence, clock }: Li
   async function readLast(): Promise<void> {
     const text = new TextDecoder().decode(await files.read(path));
     const [signBoot, at, monotonic] = text.trimEnd().split('\n').at(-1)?.split(' ') ?? [];
-    // The wall clock can be set back, and the monotonic clock stops in suspend. Older versions write only the former.
-    const byWall = clock.wall() - Number(at);
-    const away = monotonic === undefined ? byWall : Math.max(byWall, sinceBoot() - Number(monotonic));
+    // The wall clock can be set back, and the monotonic clock stops in suspend.
+    const away = Math.max(clock.wall() - Number(at), sinceBoot() - Number(monotonic));
     if (signBoot === boot && away >= 0 && away < silence()) lastSign = clock.now() - away;
   }
 

@@ -77,7 +77,6 @@ export function readQuorum(
 
 /**
  * Whether the nodes cannot tie, so that counting the witness would only raise the quorum, as from 2 of 3 to 3 of 4.
- * Versions up to 0.2.0 count it. Each of their quorums contains a majority of the nodes, so both rules can coexist.
  */
 export function hasSpareWitness({ nodes, quorum }: ClusterConfig): boolean {
   const votes = nodes.reduce((sum, node) => sum + node.votes, 0);

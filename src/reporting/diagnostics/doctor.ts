@@ -202,7 +202,6 @@ function withSilentDevices(member: DoctorNode, devices: readonly string[] = []):
   return { ...member, look: { ...member.look, host } };
 }
 
-/** The new entries come first, because those of an older daemon have no areas. */
 function withUnchecked(host: MemberLook['host'], unchecked: readonly Unchecked[]): MemberLook['host'] {
   if (unchecked.length === 0) return host;
   const silent = [...unchecked.map(([, message]) => message), ...host.silent];

@@ -114,14 +114,14 @@ export async function testPorts(
     members.flatMap((to) => (neededOn(to) ?? []).map((one) => testPort(to, one))),
   );
   const groups = Map.groupBy(all.flat(), ({ group }) => group);
-  const silent = members.filter((node) => replies.get(node) === undefined);
+  const silent = members.filter((node) => neededOn(node) === undefined);
   return {
     tests: [...groups].flatMap(([group, entries]) => {
       const tests = entries.map(({ found }) => found);
       return group === undefined ? tests : usedRoute(tests);
     }),
     ...(silent.length > 0 && { silent }),
-    tooOld: members.filter((node) => replies.get(node) !== undefined && neededOn(node) === undefined),
+    tooOld: [],
   };
 }
 

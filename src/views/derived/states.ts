@@ -1,6 +1,6 @@
 /**
  * Derives the states from the other fields of a status document. The daemon publishes them in `conditions`. The views
- * derive them again, because older daemons do not, and because some texts contain the local time.
+ * derive them again, because some texts contain the local time.
  */
 import { type State, state } from '#src/api/state-condition.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';

@@ -79,7 +79,7 @@ export function severityOf(one: Condition, status?: StatusDocument): Finding['se
   return isError(one, status) ? 'error' : 'warning';
 }
 
-/** For a finding that repeats a condition in more detail, also if an older daemon does not raise that condition. */
+/** For a finding that repeats a condition in more detail. */
 export function severityOfCode(code: Code): Finding['severity'] {
   return classify(code).severity === 'error' ? 'error' : 'warning';
 }

@@ -98,7 +98,7 @@ function userOf({ purpose, resource }: PortTest): string {
   return purpose === 'drbd' ? `DRBD ${resource}` : purpose === 'dlm' ? 'the lock manager' : 'live migration';
 }
 
-export function healthyPorts({ tests, tooOld, silent = [] }: PortReport): readonly HealthyArea[] {
+export function healthyPorts({ tests, silent = [] }: PortReport): readonly HealthyArea[] {
   const ports = [...Map.groupBy(tests, portOf)];
   const open = ports.filter(([, all]) => all.every(({ result }) => result === 'open'));
   const untested = ports.filter(([, all]) => all.some(({ result }) => result === 'untested'));
@@ -106,7 +106,6 @@ export function healthyPorts({ tests, tooOld, silent = [] }: PortReport): readon
   const parts = [
     open.length > 0 && `${names(open)} ${open.length === 1 ? 'is' : 'are'} open between the nodes`,
     untested.length > 0 && `${names(untested)} could not be tested`,
-    tooOld.length > 0 && `the TCP ports of ${listed(tooOld)} were not tested (older version of Picket)`,
     silent.length > 0 && `the TCP ports of ${listed(silent)} were not tested (no response)`,
   ].filter((part) => part !== false);
   return parts.length === 0 ? [] : [{ area: 'links', text: parts.join('; ') }];

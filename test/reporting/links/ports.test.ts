@@ -131,7 +131,6 @@ describe('doctor', () => {
     readonly isListening?: boolean;
     readonly isConnected?: boolean;
     readonly isMigrating?: boolean;
-    readonly isOld?: boolean;
   }
 
   async function examine(port: Pick<NeededPort, 'purpose' | 'port' | 'test' | 'resource'>, setup: Setup) {
@@ -154,8 +153,7 @@ describe('doctor', () => {
       [1, 2].map((id) => {
         const sources = [{ node: `n${3 - id}`, isConnected: setup.isConnected === true }];
         const needed = [{ ...port, host: `10.0.0.${id}`, sources }];
-        const list = async (): Promise<PortReply> =>
-          setup.isOld && id === 2 ? {} : { needed, firewall: 'ufw' };
+        const list = async (): Promise<PortReply> => ({ needed, firewall: 'ufw' });
         return [`n${id}`, createPortResponder(probes, manualClock(), list)];
       }),
     );
@@ -217,13 +215,6 @@ describe('doctor', () => {
       });
     },
   );
-
-  test('an older peer is skipped with a note', async () => {
-    expect(await examine(DRBD, { isOld: true, firewall: 'rejected' })).toMatchObject({
-      findings: [],
-      well: expect.stringContaining('n2 were not tested'),
-    });
-  });
 });
 
 test.each([

@@ -293,8 +293,7 @@ export function planIncrement(basis: Basis | undefined): IncrementPlan {
     request: { id: tracking.id, since: basis.parent?.manifest.tracking?.id },
     decide(exported) {
       const { consistency, tracking: found } = exported;
-      if (consistency === 'stopped') return { fullReason: 'the guest is stopped' };
-      if (found === undefined) return { fullReason: "the guest's node has an earlier version of Picket" };
+      if (consistency === 'stopped' || found === undefined) return { fullReason: 'the guest is stopped' };
       if (found.state === 'off') return { fullReason: found.reason };
       if (basis.parent === undefined) return { tracking, fullReason: basis.reason };
       const fullReason =

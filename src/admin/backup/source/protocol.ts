@@ -62,7 +62,7 @@ export interface Export {
   readonly files: readonly ExportedFile[];
   readonly disks: readonly { readonly target: string; readonly virtualSize: number }[];
   readonly warnings: readonly string[];
-  /** Absent for a stopped guest, and in the reply of version 0.2.0. */
+  /** Absent for a stopped guest. */
   readonly tracking?: Tracking;
 }
 
