@@ -1,5 +1,5 @@
 /** Small parsers that the agents share. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { durationOf, lastLine, variablesOf } from '#src/agents/attributes.ts';
 import { instanceName } from '#src/agents/instance.ts';
@@ -12,9 +12,9 @@ describe('the name of an instance', () => {
     expect(instanceName('vm:a/b c', 'ä.1')).toBe('vm.a%2Fb%20c.%C3%A4%2E1');
   });
 
-  it('differs for every service and resource', () => {
+  it('differs for every service and resource', async () => {
     const name = fc.string({ unit: fc.constantFrom('a', '.', ':', '_', '%', '2', 'E', ' ') });
-    fc.assert(
+    await fc.assert(
       fc.property(name, name, name, name, (service1, resource1, service2, resource2) => {
         fc.pre(service1 !== service2 || resource1 !== resource2);
         expect(instanceName(`service:${service1}`, resource1)).not.toBe(

@@ -1,7 +1,7 @@
 /** The parser of manifest.json. */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { closingFiles, type Manifest, parseManifest, stateFile } from '#src/admin/backup/manifest.ts';
 import { HostError } from '#src/base/ports.ts';
@@ -80,7 +80,7 @@ test('a manifest that could not be read is not written', () => {
   expect(() => formatManifest({ ...STORED, uuid: '' })).toThrow('"uuid" must be a UUID');
 });
 
-test('any text is either refused in one line, or names only files in its own directory', () => {
+test('any text is either refused in one line, or names only files in its own directory', async () => {
   const fields = fc.tuple(
     fc.constantFrom(...pathsOf(STORED)),
     fc.oneof(fc.jsonValue(), damaged('vda.qcow2')),
@@ -90,7 +90,7 @@ test('any text is either refused in one line, or names only files in its own dir
     fields.map(([path, value]) => changed(path, value)),
   );
   let accepted = 0;
-  forAll(texts, (text) => {
+  await forAll(texts, (text) => {
     let manifest: Manifest;
     try {
       manifest = parse(text);

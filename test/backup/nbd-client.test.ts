@@ -1,6 +1,6 @@
 /** The NBD client with split, truncated and damaged replies. directory-chains.programs.test.ts uses a real server. */
 import { Duplex } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { openNbd } from '#src/admin/backup/directory/nbd-client.ts';
 
@@ -45,7 +45,7 @@ async function converse(replies: readonly string[], piece = 100): Promise<unknow
 
 test('replies may be split anywhere, and a truncated one is an error', () =>
   fc.assert(
-    fc.asyncProperty(fc.integer({ min: 1, max: 40 }), fc.nat(6), fc.nat(100), async (piece, index, cut) => {
+    fc.property(fc.integer({ min: 1, max: 40 }), fc.nat(6), fc.nat(100), async (piece, index, cut) => {
       expect(await converse(REPLIES, piece)).toEqual(RESULT);
       const truncated = [...REPLIES.slice(0, index), REPLIES[index]?.slice(0, -1 - cut) ?? ''];
       await expect(converse(truncated, piece)).rejects.toThrow();

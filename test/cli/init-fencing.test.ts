@@ -1,5 +1,5 @@
 /** The fence methods that `picket init` and `picket node add` derive from the options, the dialog and fake devices. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isProblem, readOutlets } from '#src/admin/setup/answers.ts';
 import { good } from '#src/admin/setup/cluster-files.ts';
@@ -247,9 +247,9 @@ describe('--bmc-option', () => {
     expect(String(error)).not.toContain('s3cret');
   });
 
-  test('any text yields a problem, or a name and value that are safe to write', () => {
+  test('any text yields a problem, or a name and value that are safe to write', async () => {
     const text = fc.string({ unit: fc.constantFrom('n1', 'a', 'ipmi', '10.0.0.1', '7', ...':.=,[]@ \n"') });
-    fc.assert(
+    await fc.assert(
       fc.property(text, (given) => {
         const option = readDeviceOption(given, 'bmc', ['n1']);
         if (!isProblem(option)) expect(`${option.name}=${option.value}`).toMatch(/^[a-z]\w*=.+$/);

@@ -1,5 +1,5 @@
 /** The resources that a change to cluster.xml stops and starts, for examples and for random changes. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRegistry } from '#src/agents/registry.ts';
 import { configDelta, type ServiceDelta, serviceDelta } from '#src/config/delta.ts';
@@ -156,7 +156,7 @@ function mutate(resources: readonly ResourceConfig[], next: () => number): reado
           spare.push({ ...each, children });
           return [];
         case 3:
-          return [resource(`script:new${next()}`), { ...each, children }];
+          return [resource(`script:before-${each.id}`), { ...each, children }];
         case 4:
           return [{ ...each, children: [...children, ...spare.splice(0)] }];
         case 5:
@@ -202,8 +202,8 @@ function running(config: ServiceConfig): ReadonlyMap<string, string> {
 }
 
 describe('500 random changes', () => {
-  it('give the same result as a fresh start, and touch nothing else', () => {
-    fc.assert(
+  it('give the same result as a fresh start, and touch nothing else', async () => {
+    await fc.assert(
       fc.property(changes, (change) => {
         const { before, after } = changed(change);
         const found = serviceDelta(before, after, agents);
@@ -217,8 +217,8 @@ describe('500 random changes', () => {
     );
   });
 
-  it('never stop a parent before its child, start a child before its parent, or repeat a step', () => {
-    fc.assert(
+  it('never stop a parent before its child, start a child before its parent, or repeat a step', async () => {
+    await fc.assert(
       fc.property(changes, (change) => {
         const { before, after } = changed(change);
         const found = serviceDelta(before, after, agents);

@@ -1,5 +1,5 @@
 /** The XML reader reports the first syntax error with its position, and withstands hostile files. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SaxesParser } from 'saxes';
 import { describe, expect, it } from 'vitest';
 import { formatProblems } from '#src/config/reading/report.ts';
@@ -165,7 +165,7 @@ describe('a hostile file', () => {
   });
 });
 
-it('any mutated file is rejected exactly when an error is reported at a position inside it', () => {
+it('any mutated file is rejected exactly when an error is reported at a position inside it', async () => {
   const lines = SAMPLE.split('\n').length;
   const edit = fc.tuple(
     fc.nat(SAMPLE.length),
@@ -175,7 +175,7 @@ it('any mutated file is rejected exactly when an error is reported at a position
       fc.constantFrom('<', '>', '"', '/>', '&', '</rm>', '=""', '-1', '\u0000'),
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(edit, { minLength: 1, maxLength: 3 }), (edits) => {
       let text = SAMPLE;
       for (const [at, length, insert] of edits) text = text.slice(0, at) + insert + text.slice(at + length);
@@ -198,7 +198,7 @@ it('non-ASCII spaces around elements are treated as whitespace', () => {
   expect(root?.children.map(({ name }) => name)).toEqual(['b']);
 });
 
-it('a mistake is reported exactly when the parser rejects the file', () => {
+it('a mistake is reported exactly when the parser rejects the file', async () => {
   const parts = [
     '<',
     '>',
@@ -222,7 +222,7 @@ it('a mistake is reported exactly when the parser rejects the file', () => {
     '\u201C',
   ];
   const edit = fc.tuple(fc.nat(SAMPLE.length), fc.nat(2), fc.constantFrom(...parts));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(edit, { minLength: 1, maxLength: 3 }), (edits) => {
       let text = SAMPLE;
       for (const [at, length, part] of edits) text = text.slice(0, at) + part + text.slice(at + length);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { frame, readFrames } from '#src/apps/daemon/reporter/protocol.ts';
 import { applyUpdate } from '#src/apps/daemon/reporter/remote-core.ts';
@@ -6,8 +6,8 @@ import { stateUpdate } from '#src/apps/daemon/reporter/state-copy.ts';
 import type { CoreState } from '#src/cluster/reporter/view.ts';
 import { applyChanges } from '#src/membership/ledger.ts';
 
-test('messages arrive intact however the stream is split', () => {
-  fc.assert(
+test('messages arrive intact however the stream is split', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.string()), fc.integer({ min: 1, max: 200 }), (texts, size) => {
       const sent = texts.map((message) => ({ kind: 'log', level: 'info', fields: {}, message }) as const);
       const bytes = Buffer.concat(sent.map(frame));
@@ -23,13 +23,13 @@ test('a message above the limit is refused before it is received', () => {
   expect(() => readFrames(() => {})(Buffer.of(0x7f, 0, 0, 0))).toThrow('is too large');
 });
 
-test('the copy follows the state, and unchanged values keep their identity', () => {
+test('the copy follows the state, and unchanged values keep their identity', async () => {
   const stamp = fc.constant({
     epoch: { number: 1, proposer: 1, incarnation: { boot: 'a', count: 1 } },
     version: 1,
   });
   const change = fc.record({ key: fc.constantFrom('a', 'b', 'c'), stamp, value: fc.option(fc.nat()) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.array(change), fc.option(fc.nat(), { nil: undefined }))), (steps) => {
       const empty = new Map();
       let state = { config: {}, initial: empty, ledger: empty, committed: empty } as unknown as CoreState;

@@ -1,5 +1,5 @@
 /** What the peer's BMC timer proves in a fence race. A peer that feeds it must never be considered dead. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { judgeTimer, type PeerSilence, unfedLimit } from '#src/fencing/bmc-watchdog.ts';
 
@@ -36,7 +36,7 @@ test.each<[string, number, Partial<PeerSilence>, ReturnType<typeof judgeTimer>]>
   expect(judgeTimer({ initialMs: 10_000, remainingMs }, { ...DEAD, ...silence }, TIMING)).toEqual(verdict);
 });
 
-test('a peer is only considered unfed if it has detected the loss and not fed since, at any BMC clock rate', () => {
+test('a peer is only considered unfed if it has detected the loss and not fed since, at any BMC clock rate', async () => {
   let proofs = 0;
   const scenario = fc.record({
     unfedFor: fc.integer({ min: 0, max: 4_000 }),
@@ -52,6 +52,6 @@ test('a peer is only considered unfed if it has detected the loss and not fed si
     proofs += 1;
     expect(unfedFor).toBeGreaterThanOrEqual(Math.max(unfedLimit(TIMING), knowsFor));
   });
-  fc.assert(holds, { numRuns: 3_000 });
+  await fc.assert(holds, { numRuns: 3_000 });
   expect(proofs).toBeGreaterThan(100);
 });

@@ -1,13 +1,13 @@
 /** Frames survive every way in which TCP may cut a stream. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FRAME_LIMIT } from '#src/base/ports.ts';
 import { createFrameReader, encodeFrame } from '#src/host/connection.ts';
 
 describe('frames', () => {
-  it('come out as they went in, however the stream was cut', () => {
+  it('come out as they went in, however the stream was cut', async () => {
     const frames = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(frames, fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1 }), (sent, cuts) => {
         const stream = Buffer.concat(sent.map(encodeFrame));
         const reader = createFrameReader();

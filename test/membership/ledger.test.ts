@@ -1,5 +1,5 @@
 /** Applying changes to a ledger, and merging two ledgers. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   applyChanges,
@@ -43,11 +43,11 @@ test('a proof from before a reinstall does not override a later start with a low
   expect(nodeRecord(merged, 2)).toEqual(joined);
 });
 
-test('the order in which ledgers are merged does not matter', () => {
+test('the order in which ledgers are merged does not matter', async () => {
   const ledger = fc.array(ledgerRecord, { maxLength: 6 }).map((records) => ledgerOf(...records));
   const sorted = (merged: ReturnType<typeof mergeLedgers>) =>
     [...merged.values()].map((one) => JSON.stringify(one)).toSorted();
-  fc.assert(
+  await fc.assert(
     fc.property(ledger, ledger, (a, b) => {
       expect(sorted(mergeLedgers([a, b]))).toEqual(sorted(mergeLedgers([b, a])));
     }),

@@ -1,5 +1,5 @@
 /** Heartbeat timing measurements, and the settings that are suggested from them. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { createHistogram } from '#src/membership/histogram.ts';
 import { createTimings, proposeTiming } from '#src/membership/link-timing.ts';
@@ -11,8 +11,8 @@ describe('a histogram', () => {
     expect(createHistogram().quantiles()).toEqual({ count: 0, p50: 0, p99: 0, max: 0 });
   });
 
-  test('reports the quantiles to within a quarter, and the maximum exactly', () => {
-    fc.assert(
+  test('reports the quantiles to within a quarter, and the maximum exactly', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.double({ min: 0.1, max: 60_000, noNaN: true }), { minLength: 1 }), (values) => {
         const histogram = createHistogram();
         for (const value of values) histogram.add(value);

@@ -1,5 +1,5 @@
 /** Epochs, stamps and members: one order on all nodes. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   compareEpochs,
@@ -23,8 +23,8 @@ test.each([
   expect(compareEpochs(higher, higher)).toBe(0);
 });
 
-test('any two epochs are ordered the same way from both sides', () => {
-  fc.assert(
+test('any two epochs are ordered the same way from both sides', async () => {
+  await fc.assert(
     fc.property(anyEpoch, anyEpoch, (a, b) => {
       expect(Math.sign(compareEpochs(a, b)) + Math.sign(compareEpochs(b, a))).toBe(0);
     }),

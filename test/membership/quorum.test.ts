@@ -1,5 +1,5 @@
 /** Which members may act for the cluster. Two groups are never quorate together, except under the two-node rule. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { judgeQuorum } from '#src/membership/quorum.ts';
 
@@ -66,12 +66,12 @@ test.each([
   expect(judgeQuorum(given, members, witnessed)).toEqual({ quorate, reason });
 });
 
-test('two disjoint groups are never both quorate', () => {
+test('two disjoint groups are never both quorate', async () => {
   const cluster = fc.array(fc.record({ votes: fc.integer({ min: 0, max: 5 }), side: fc.boolean() }), {
     minLength: 1,
     maxLength: 9,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(cluster, fc.integer({ max: 20 }), fc.nat(5), fc.boolean(), (nodes, more, witness, whose) => {
       const given = { ...votes(...nodes.map((node) => node.votes)), expectedVotes: more, witness };
       const group = (side: boolean) =>

@@ -1,5 +1,5 @@
 /** A heartbeat is accepted only once, even if heartbeats are reordered. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { createReplayWindow } from '#src/membership/peer-links.ts';
 
@@ -22,8 +22,8 @@ describe('a sequence number', () => {
   });
 });
 
-test('none is accepted twice, whatever the order', () => {
-  fc.assert(
+test('none is accepted twice, whatever the order', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 200 }), { maxLength: 300 }), (sequences) => {
       const window = createReplayWindow();
       const taken = sequences.filter((sequence) => window.accept(sequence));

@@ -1,5 +1,5 @@
 /** The output of programs that Picket runs: fence agents, OCF agents and the DRBD tools. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { timingFromMetadata } from '#src/agents/ocf.ts';
 import type { DrbdResource } from '#src/base/ports.ts';
@@ -20,25 +20,25 @@ const METADATA = `<?xml version="1.0"?>
 <action name="monitor" timeout="20" interval="10" depth="0"/><action name="monitor" timeout="30s" depth="10"/>
 </actions></resource-agent>`;
 
-test('damaged fence agent metadata is rejected, or has actions and parameters', () => {
-  forAll(damaged(METADATA), (xml) => {
+test('damaged fence agent metadata is rejected, or has actions and parameters', async () => {
+  await forAll(damaged(METADATA), (xml) => {
     const read = parseMetadata(xml);
     if (read === undefined) return;
     expect(read.actions.size).toBeGreaterThan(0);
     for (const [name, parameter] of read.parameters) expect(parameter.name).toBe(name);
   });
-  forAll(fc.nat({ max: METADATA.length - 2 }), (end) =>
+  await forAll(fc.nat({ max: METADATA.length - 2 }), (end) =>
     expect(parseMetadata(METADATA.slice(0, end))).toBeUndefined(),
   );
 });
 
-test('damaged OCF agent metadata never yields an invalid duration', () => {
+test('damaged OCF agent metadata never yields an invalid duration', async () => {
   const fallback: AgentTiming = {
     startTimeout: 1_000,
     stopTimeout: 1_000,
     monitors: [{ depth: 0, interval: 1_000, timeout: 1_000 }],
   };
-  forAll(damaged(METADATA), (xml) => {
+  await forAll(damaged(METADATA), (xml) => {
     const read = timingFromMetadata(xml, fallback);
     if (read === undefined) return;
     const times = [read.startTimeout, read.stopTimeout, ...read.monitors.map(({ timeout }) => timeout)];
@@ -48,13 +48,13 @@ test('damaged OCF agent metadata never yields an invalid duration', () => {
   });
 });
 
-test('fence agent output becomes one printable line without the password', () => {
+test('fence agent output becomes one printable line without the password', async () => {
   const output = [
     '2026-01-01 00:00:00,123 ERROR: Failed: Unable to connect with hunter22\n',
     'Traceback (most recent call last):\n  File "x"\nKeyError: \'hunter22\'\n',
     "HTTPSConnectionPool(host='10.0.0.1', port=443): Max retries (Caused by [Errno 111] Connection refused)\n",
   ];
-  forAll(damaged(...output), (stderr) => {
+  await forAll(damaged(...output), (stderr) => {
     const message = lastOutput({ stdout: '', stderr }, { passwd: 'hunter22' });
     expect(message).not.toMatch(/\p{Cc}|hunter22/u);
     expect(message.length).toBeLessThan(600);
@@ -69,9 +69,11 @@ const isSane = (resources: readonly DrbdResource[]): boolean =>
       connections.every(({ peerId }) => peerId === undefined || Number.isInteger(peerId)),
   );
 
-test('damaged DRBD tool output is rejected, or has resource names', () => {
-  forAll(damaged(json9(OBSERVED_9.frozen)), (text) => expect(isSane(parseStatusJson(text) ?? [])).toBe(true));
-  forAll(damaged(...Object.values(TEXT_84), text9(TWO_VOLUMES_9, OBSERVED_9.detached)), (text) =>
+test('damaged DRBD tool output is rejected, or has resource names', async () => {
+  await forAll(damaged(json9(OBSERVED_9.frozen)), (text) =>
+    expect(isSane(parseStatusJson(text) ?? [])).toBe(true),
+  );
+  await forAll(damaged(...Object.values(TEXT_84), text9(TWO_VOLUMES_9, OBSERVED_9.detached)), (text) =>
     expect(isSane(parseStatusText(text) ?? [])).toBe(true),
   );
 });

@@ -2,7 +2,7 @@
  * Damaged texts for property tests of parsers. They are the same in every run. Set `PICKET_RUNS=1000000` to try
  * more of them, or `PICKET_SEED=2` to try different ones.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const { PICKET_RUNS } = process.env;
 
@@ -68,19 +68,9 @@ export function damagedBytes(sample: Uint8Array): fc.Arbitrary<Uint8Array> {
 }
 
 /** Calls `holds` with each generated value. */
-export function forAll<T>(values: fc.Arbitrary<T>, holds: (value: T) => unknown): void {
-  fc.assert(
-    fc.property(values, (value) => void holds(value)),
-    TRIED,
-  );
-}
-
-export async function forAllAsync<T>(
-  values: fc.Arbitrary<T>,
-  holds: (value: T) => Promise<unknown>,
-): Promise<void> {
-  await fc.assert(
-    fc.asyncProperty(values, async (value) => void (await holds(value))),
+export function forAll<T>(values: fc.Arbitrary<T>, holds: (value: T) => unknown): Promise<void> {
+  return fc.assert(
+    fc.property(values, async (value) => void (await holds(value))),
     TRIED,
   );
 }

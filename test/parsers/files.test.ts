@@ -1,5 +1,5 @@
 /** Files that persist across daemon restarts, and files that administrators write. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { formatDuration, parseDuration } from '#src/base/duration.ts';
 import type { Files } from '#src/base/ports.ts';
@@ -13,7 +13,7 @@ import { type Journal, parseJournal } from '#src/resources/node/journal-format.t
 import { createDice } from '#src/sim/random.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { epoch, ledgerRecord, members } from '#test/wire/support.ts';
-import { damaged, damagedBytes, forAll, forAllAsync } from './damaged.ts';
+import { damaged, damagedBytes, forAll } from './damaged.ts';
 
 const asBytes = (text: string): Uint8Array => Buffer.from(text);
 const json = fc.jsonValue({ maxDepth: 4 }).map((value) => JSON.stringify(value));
@@ -38,7 +38,7 @@ function holding(name: string, text: string): Files {
   };
 }
 
-test('a ledger is read as it was written, and a damaged one never as another', () => {
+test('a ledger is read as it was written, and a damaged one never as another', async () => {
   const state = fc.record({
     promised: epoch,
     known: members,
@@ -46,18 +46,18 @@ test('a ledger is read as it was written, and a damaged one never as another', (
     version: fc.maxSafeNat(),
     records: fc.array(ledgerRecord, { maxLength: 8 }),
   });
-  forAll(state, (one) => expect(decode(encode(one))).toEqual(JSON.parse(JSON.stringify(one))));
-  const whole = fc.sample(state, { numRuns: 1, seed: 3 }).map(encode)[0] ?? new Uint8Array();
+  await forAll(state, (one) => expect(decode(encode(one))).toEqual(JSON.parse(JSON.stringify(one))));
+  const whole = (await fc.sample(state, { numRuns: 1, seed: 3 })).map(encode)[0] ?? new Uint8Array();
   const known = decode(whole);
   // The final line feed carries no information.
-  forAll(damagedBytes(whole), (bytes) => expect(decode(bytes) ?? known).toEqual(known));
+  await forAll(damagedBytes(whole), (bytes) => expect(decode(bytes) ?? known).toEqual(known));
 });
 
-test('a damaged key file gives usable keys or a reason, and no message holds a part of a key', () => {
+test('a damaged key file gives usable keys or a reason, and no message holds a part of a key', async () => {
   const [one = '', two = ''] = [1, 2].map((seed) => generateKey(createDice(seed)));
   const text = `${one}${two.replace(/^1 /m, '2 ')}`;
   const secrets = [...text.matchAll(/[0-9a-f]{64}/g)].map(([secret]) => secret);
-  forAll(damaged(text), (broken) => {
+  await forAll(damaged(text), (broken) => {
     const result = parseKeys(broken, 'authkey');
     if (result.ok) {
       const ids = result.keys.map(({ id }) => id);
@@ -71,7 +71,7 @@ test('a damaged key file gives usable keys or a reason, and no message holds a p
   });
 });
 
-test('a damaged operations.json never yields a process group beyond a single service', () => {
+test('a damaged operations.json never yields a process group beyond a single service', async () => {
   const journal: Journal = {
     version: 1,
     boot: 'a',
@@ -86,7 +86,7 @@ test('a damaged operations.json never yields a process group beyond a single ser
   expect(parseJournal(asBytes(text))).toEqual(journal);
   const numbers = fc.record({ pid: fc.integer(), startTicks: fc.integer() });
   const otherGroups = numbers.map((group) => text.replace(/{"pid".*?}/, JSON.stringify(group)));
-  forAll(fc.oneof(damaged(text), json, otherGroups), (broken) => {
+  await forAll(fc.oneof(damaged(text), json, otherGroups), (broken) => {
     const read = parseJournal(asBytes(broken));
     if (typeof read !== 'object') return;
     // Signaling group 0 or 1 would signal this daemon or every process.
@@ -95,11 +95,11 @@ test('a damaged operations.json never yields a process group beyond a single ser
   });
 });
 
-test('a damaged configuration history yields only complete entries', () => {
+test('a damaged configuration history yields only complete entries', async () => {
   const entry = { version: 3, digest: 'ab', at: 5, by: 'root on n1', why: 'more memory' };
   const text = historyText([entry, { ...entry, version: 2 }]);
   expect(asHistory(text)).toEqual({ entries: [entry, { ...entry, version: 2 }] });
-  forAll(fc.oneof(damaged(text), json), (broken) => {
+  await forAll(fc.oneof(damaged(text), json), (broken) => {
     for (const read of asHistory(broken).entries) {
       expect(Object.entries(read).map(([key, value]) => [key, typeof value])).toEqual(
         Object.entries(entry).map(([key, value]) => [key, typeof value]),
@@ -110,7 +110,7 @@ test('a damaged configuration history yields only complete entries', () => {
 
 test('the readable part of damaged daemon notes is used', async () => {
   const note = JSON.stringify({ boot: 'a', count: 4 });
-  await forAllAsync(fc.oneof(damaged(note), json), async (broken) => {
+  await forAll(fc.oneof(damaged(note), json), async (broken) => {
     const parts = { files: holding('note', broken), path: '/run/note', log: SILENT, about: 'a test' };
     const notes = createBootNotes<{ boot: string; count: number }>(parts, ({ count }) =>
       Number.isInteger(count),
@@ -126,7 +126,7 @@ test('the readable part of damaged daemon notes is used', async () => {
     address: fc.jsonValue(),
   });
   const frozen = anyCall.map((one) => JSON.stringify({ frozen: [one], told: { r0: one.address } }));
-  await forAllAsync(fc.oneof(damaged(calls), json, frozen), async (broken) => {
+  await forAll(fc.oneof(damaged(calls), json, frozen), async (broken) => {
     const read = await createDrbdNotes(holding('drbd.json', broken), '/run', SILENT).read();
     for (const { resource, names } of read) {
       expect(resource).not.toBe('');
@@ -135,12 +135,12 @@ test('the readable part of damaged daemon notes is used', async () => {
   });
 });
 
-test('a duration parses to milliseconds or is rejected, and survives formatting', () => {
-  forAll(fc.integer({ min: 0, max: 10 ** 12 }), (time) =>
+test('a duration parses to milliseconds or is rejected, and survives formatting', async () => {
+  await forAll(fc.integer({ min: 0, max: 10 ** 12 }), (time) =>
     expect(parseDuration(formatDuration(time), 'plain')).toBe(time),
   );
   const digits = fc.stringMatching(/^\d{1,400}$/).map((text) => `${text}s`);
-  forAll(fc.oneof(damaged('10s', '1.5min', '500 ms', '1h30m', '2w'), digits), (text) => {
+  await forAll(fc.oneof(damaged('10s', '1.5min', '500 ms', '1h30m', '2w'), digits), (text) => {
     for (const style of ['plain', 'rgmanager'] as const) {
       const time = parseDuration(text, style);
       expect(time === undefined || Number.isSafeInteger(time)).toBe(true);

@@ -1,5 +1,5 @@
 /** A BMC datagram that is damaged, forged, replayed or meant for another request is never accepted as a response. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { startSession } from '#src/fencing/drivers/ipmi/lan/bmc-session.ts';
 import {
@@ -26,7 +26,7 @@ import {
   wrapPayload,
 } from '#src/fencing/drivers/ipmi/lan/rmcp-plus.ts';
 import { response } from '#test/lab/small-bmc/commands.ts';
-import { damagedBytes, forAll, forAllAsync } from './damaged.ts';
+import { damagedBytes, forAll } from './damaged.ts';
 
 const ID = 0x1234;
 const random = { bytes: (count: number) => new Uint8Array(count).fill(7), below: () => 0 };
@@ -50,8 +50,8 @@ describe.each(FRAMINGS)('%s', (_, framingOf) => {
   const framing = framingOf(ID, 'key');
   const sample = { sequence: 5, message: off(1) };
 
-  test('a wrapped payload can be unwrapped', () => {
-    forAll(
+  test('a wrapped payload can be unwrapped', async () => {
+    await forAll(
       fc.record({ sequence: fc.integer({ min: 0, max: 2 ** 32 - 1 }), message: bytes(200) }),
       (numbered) => {
         expect(framing.unwrap(framing.wrap(numbered))).toEqual(numbered);
@@ -59,8 +59,8 @@ describe.each(FRAMINGS)('%s', (_, framingOf) => {
     );
   });
 
-  test('a damaged datagram yields nothing or its original content', () => {
-    forAll(damagedBytes(framing.wrap(sample)), (packet) => {
+  test('a damaged datagram yields nothing or its original content', async () => {
+    await forAll(damagedBytes(framing.wrap(sample)), (packet) => {
       expect([undefined, sample]).toContainEqual(framing.unwrap(Buffer.from(packet)));
     });
   });
@@ -122,18 +122,18 @@ describe.each(FRAMINGS)('%s', (_, framingOf) => {
   });
 });
 
-test('any payload with a valid signature is read without an exception', () => {
+test('any payload with a valid signature is read without an exception', async () => {
   const suite = suiteOf('3');
   const key = hmac(suite, Buffer.from('key'), Buffer.alloc(20, 1));
   const blocks = fc.tuple(bytes(80), fc.nat(5)).map(([some, count]) => Buffer.concat([some], count * 16));
-  forAll(fc.oneof(bytes(80), blocks), (payload) => {
+  await forAll(fc.oneof(bytes(80), blocks), (payload) => {
     const signed = wrapPayload(0xc0, payload, ID, 1);
     const packet = Buffer.concat([signed, hmac(suite, key, signed.subarray(4)).subarray(0, suite.codeBytes)]);
     expect(plus('3')(ID, 'key').unwrap(packet)?.message.length ?? 0).toBeLessThanOrEqual(payload.length);
   });
 });
 
-test('no forged handshake reply authenticates', () => {
+test('no forged handshake reply authenticates', async () => {
   const [user, password] = [Buffer.from('admin'), Buffer.from('secret')];
   const offer: Offer = {
     suite: suiteOf('17'),
@@ -146,15 +146,15 @@ test('no forged handshake reply authenticates', () => {
   };
   const head = Buffer.of(0, 0, 0, 0, 0x34, 0x12, 0, 0);
   const replies = bytes(80).map((body) => wrapPayload(RAKP_2, Buffer.concat([head, body])));
-  forAll(fc.oneof(replies, damagedBytes(wrapPayload(RAKP_2, Buffer.concat([head], 72)))), (packet) => {
+  await forAll(fc.oneof(replies, damagedBytes(wrapPayload(RAKP_2, Buffer.concat([head], 72)))), (packet) => {
     const reply = readReply(Buffer.from(packet), RAKP_2, ID);
     expect(reply && readRakp2(offer, 1, reply)).toBeUndefined();
     expect(reply && agreedSession(offer, reply)).toBeUndefined();
   });
 });
 
-test('any message and any data are read without an exception', () => {
-  forAll(fc.oneof(bytes(12), damagedBytes(off(1))), (some) => {
+test('any message and any data are read without an exception', async () => {
+  await forAll(fc.oneof(bytes(12), damagedBytes(off(1))), (some) => {
     const data = Buffer.from(some);
     decodeResponse(data, GET_CHASSIS_STATUS, 1);
     expect(readWatchdogTimer({ code: 0, data }) === undefined).toBe(data.length < 8);
@@ -163,7 +163,7 @@ test('any message and any data are read without an exception', () => {
 });
 
 test('for any BMC identity data, the queries terminate and serial numbers are printable', async () => {
-  await forAllAsync(bytes(120), async (memory) => {
+  await forAll(bytes(120), async (memory) => {
     const inventory = Buffer.concat([Buffer.of(1, 0, 1, 2, 3), memory]);
     const { serials } = await askAbout(async ({ netFn, data: [, low = 0, high = 0, count = 0] }) => ({
       code: 0,

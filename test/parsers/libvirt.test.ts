@@ -1,5 +1,5 @@
 /** libvirt's protocol, guest definitions and events. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Commands } from '#src/base/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
@@ -14,12 +14,12 @@ import {
   textParameter,
   word,
 } from '#src/libvirt/xdr.ts';
-import { damaged, damagedBytes, forAll, forAllAsync } from './damaged.ts';
+import { damaged, damagedBytes, forAll } from './damaged.ts';
 
-test('integers, strings and parameters are read as they were written', () => {
+test('integers, strings and parameters are read as they were written', async () => {
   const number = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 });
   const message = fc.string({ unit: 'grapheme' });
-  forAll(fc.tuple(number, fc.maxSafeInteger(), message, message), ([small, large, one, two]) => {
+  await forAll(fc.tuple(number, fc.maxSafeInteger(), message, message), ([small, large, one, two]) => {
     const parts = [word(small), hyper(large), text(one), textParameter(one, two), sizeParameter(two, large)];
     const reader = createXdrReader(joined(...parts));
     expect([reader.word(), reader.hyper(), reader.text(), reader.parameter(), reader.parameter()]).toEqual([
@@ -52,12 +52,12 @@ test('a libvirt reply is reassembled from any fragments, and a damaged one fails
     }
   }
 
-  await forAllAsync(fc.array(fc.nat({ max: answer.length }), { maxLength: 8 }), async (cuts) => {
+  await forAll(fc.array(fc.nat({ max: answer.length }), { maxLength: 8 }), async (cuts) => {
     const ends = [...cuts.toSorted((a, b) => a - b), answer.length];
     const pieces = ends.map((cut, index) => answer.subarray(ends[index - 1] ?? 0, cut));
     expect(await ask(pieces)).toBe('running');
   });
-  await forAllAsync(damagedBytes(answer), async (bytes) => expect(await ask([bytes])).toBeTypeOf('string'));
+  await forAll(damagedBytes(answer), async (bytes) => expect(await ask([bytes])).toBeTypeOf('string'));
 });
 
 const DOMAIN = `<domain type='kvm' id='3'><name>web0</name><uuid>8a1b</uuid><memory unit='KiB'>1048576</memory>
@@ -65,26 +65,26 @@ const DOMAIN = `<domain type='kvm' id='3'><name>web0</name><uuid>8a1b</uuid><mem
 <devices><disk type='block' device='disk'><source dev='/dev/drbd0'/><target dev='vda'/></disk>
 <interface type='bridge'><source bridge='br0'/></interface></devices></domain>`;
 
-test('a damaged guest definition is rejected, or has a name and numeric requirements', () => {
-  forAll(damaged(DOMAIN), (xml) => {
+test('a damaged guest definition is rejected, or has a name and numeric requirements', async () => {
+  await forAll(damaged(DOMAIN), (xml) => {
     const read = parseDomain(xml);
     if (read === undefined) return;
     expect(read.name).not.toBe('');
     expect(read.memoryKiB).toBeGreaterThanOrEqual(0);
     expect(read.vcpus).toBeGreaterThan(0);
   });
-  forAll(fc.nat({ max: DOMAIN.length - 1 }), (end) =>
+  await forAll(fc.nat({ max: DOMAIN.length - 1 }), (end) =>
     expect(parseDomain(DOMAIN.slice(0, end))).toBeUndefined(),
   );
 });
 
-test('an event identifies the guest by its full name', () => {
+test('an event identifies the guest by its full name', async () => {
   const name = fc.stringMatching(/^[^\s'](?:[^\n\r]*[^\s'])?$/u);
-  forAll(name, (guest) => {
+  await forAll(name, (guest) => {
     const line = `2026-01-01 00:00:00.000+0000: event 'lifecycle' for domain '${guest}': Stopped Failed\n`;
     expect(parseEvent(line)).toEqual({ guest, what: 'Stopped', detail: 'Failed' });
   });
-  forAll(damaged("event 'lifecycle' for domain 'web0': Stopped Failed"), (line) =>
+  await forAll(damaged("event 'lifecycle' for domain 'web0': Stopped Failed"), (line) =>
     expect(parseEvent(line)?.guest).not.toBe(''),
   );
 });

@@ -1,5 +1,5 @@
 /** Damaged arguments, replies and facts from a peer are refused and logged, and never reach a handler. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as v from 'valibot';
 import { expect, test } from 'vitest';
 import { CallError } from '#src/cluster/base/call-error.ts';
@@ -8,7 +8,7 @@ import { reportKinds } from '#src/cluster/calls/reports.ts';
 import { type ClusterRpcDeps, createClusterRpc } from '#src/cluster/calls/transport.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import { epoch, member, view } from '#test/membership/support/samples.ts';
-import { damaged, forAllAsync } from './damaged.ts';
+import { damaged, forAll } from './damaged.ts';
 
 interface Node extends v.GenericSchema {
   readonly entries: Readonly<Record<string, Node>>;
@@ -127,7 +127,7 @@ const callsWith = (part: 'argument' | 'reply') =>
   fc.oneof(...NAMES.map((name) => fc.tuple(fc.constant(name), messagesOf(CALLS[name][part]))));
 
 test('a handler receives only valid arguments, with their unknown fields', async () => {
-  await forAllAsync(callsWith('argument'), async ([name, { valid, invalid, garbled }]) => {
+  await forAll(callsWith('argument'), async ([name, { valid, invalid, garbled }]) => {
     const send = (argument: string) =>
       receive(
         CALLS[name].isConfigure
@@ -150,7 +150,7 @@ async function replyTo(name: CallName, result: string): Promise<unknown> {
 }
 
 test('a caller receives only valid replies, with their unknown fields', async () => {
-  await forAllAsync(callsWith('reply'), async ([name, { valid, invalid, garbled }]) => {
+  await forAll(callsWith('reply'), async ([name, { valid, invalid, garbled }]) => {
     expect(JSON.stringify(await replyTo(name, valid))).toBe(valid);
     const failure = CALLS[name].to === 'member' ? { kind: 'invalid-reply' } : { code: 'FAIL' };
     expect(await replyTo(name, invalid)).toMatchObject(failure);
@@ -164,7 +164,7 @@ test('the coordinator receives only valid facts', async () => {
     .map(({ key, schema }) =>
       fc.tuple(fc.constant(key.endsWith(':') ? `${key}web` : key), messagesOf(schema)),
     );
-  await forAllAsync(fc.oneof(...facts), async ([service, { valid, invalid, garbled }]) => {
+  await forAll(fc.oneof(...facts), async ([service, { valid, invalid, garbled }]) => {
     const send = async (reason: string) =>
       (await receive({ type: 'report', epoch: epoch(4), service, resource: '', reason })).outcome;
     expect(await send(valid)).toEqual(ACCEPTED);

@@ -1,5 +1,5 @@
 /** Any guest can send frames to Picket's port on its bridge. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   decodeArpReply,
@@ -13,9 +13,9 @@ import { damagedBytes, forAll } from './damaged.ts';
 const [FROM, TO] = [probeAddress('n1'), probeAddress('n2')];
 const PROBE = { node: 1, round: 7, acknowledges: false };
 
-test('a probe is accepted only with its key and by its receiver', () => {
+test('a probe is accepted only with its key and by its receiver', async () => {
   const probes = fc.record({ node: fc.nat(255), round: fc.nat(2 ** 48 - 1), acknowledges: fc.boolean() });
-  forAll(probes, (probe) => {
+  await forAll(probes, (probe) => {
     const frame = encodeProbe(FROM, TO, probe, 'key');
     expect(decodeProbe(frame, TO, () => 'key')).toEqual(probe);
     expect(decodeProbe(frame, TO, () => 'other')).toBeUndefined();
@@ -31,16 +31,16 @@ test('a bond may replace the source address, but a probe cannot be redirected', 
   expect(decodeProbe(frame, FROM, () => 'key')).toBeUndefined();
 });
 
-test('a damaged probe is rejected or keeps its meaning', () => {
-  forAll(damagedBytes(encodeProbe(FROM, TO, PROBE, 'key')), (frame) => {
+test('a damaged probe is rejected or keeps its meaning', async () => {
+  await forAll(damagedBytes(encodeProbe(FROM, TO, PROBE, 'key')), (frame) => {
     expect(decodeProbe(frame, TO, () => 'key') ?? PROBE).toEqual(PROBE);
   });
 });
 
-test('a damaged ARP reply is rejected or has complete addresses', () => {
+test('a damaged ARP reply is rejected or has complete addresses', async () => {
   const request = encodeArpProbe(FROM, '10.0.0.1');
   expect(decodeArpReply(request)).toBeUndefined();
-  forAll(damagedBytes(request.with(21, 2)), (frame) => {
+  await forAll(damagedBytes(request.with(21, 2)), (frame) => {
     const reply = decodeArpReply(frame);
     if (reply !== undefined) expect(`${reply.mac} ${reply.ip}`).toMatch(/^[\da-f]{12} \d+(\.\d+){3}$/);
   });

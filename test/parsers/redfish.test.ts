@@ -1,5 +1,5 @@
 /** A damaged Redfish response never causes an exception, reads as off, or leads to another host. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseJson } from '#src/base/json.ts';
 import { resolveLink } from '#src/fencing/drivers/redfish/http.ts';
@@ -23,8 +23,8 @@ const BODIES = [...Object.values(smallTree({ sensors: 'failed-supply' })), ERROR
   JSON.stringify(one),
 );
 
-test('a damaged resource of a running system is not off, and yields only plain text', () => {
-  forAll(
+test('a damaged resource of a running system is not off, and yields only plain text', async () => {
+  await forAll(
     fc.oneof(
       damaged(...BODIES).map((text) => parseJson(text)),
       fc.jsonValue(),
@@ -40,11 +40,11 @@ test('a damaged resource of a running system is not off, and yields only plain t
   );
 });
 
-test('a link resolves only to a printable path on the same server', () => {
+test('a link resolves only to a printable path on the same server', async () => {
   const settings = readSettings({ ip: '192.0.2.1' });
   if (settings.kind === 'unfit') throw new Error(settings.reason);
   const channel = { settings, learned: {} };
-  forAll(
+  await forAll(
     damaged('/redfish/v1/Systems/1', 'https://192.0.2.1:443/redfish/v1', '//192.0.2.2/redfish'),
     (link) => {
       const path = resolveLink(channel, link);

@@ -1,5 +1,5 @@
 /** No content of a BMC's sensor repository, and no response, can crash the reader or keep it busy forever. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Ask } from '#src/fencing/drivers/ipmi/lan/inventory.ts';
 import {
@@ -9,7 +9,7 @@ import {
   repositoryVersion,
 } from '#src/fencing/drivers/ipmi/lan/sensors.ts';
 import { SERVER, sensorRecord } from '#test/fencing/support/sdr.ts';
-import { damagedBytes, forAll, forAllAsync } from './damaged.ts';
+import { damagedBytes, forAll } from './damaged.ts';
 
 const RECORDS = Object.values(SERVER).map(sensorRecord);
 const bytes = fc.uint8Array({ maxLength: 24, size: 'max' }).map((some) => Buffer.from(some));
@@ -18,20 +18,23 @@ const overwritten = fc
   .tuple(fc.constantFrom(...RECORDS), fc.array(fc.tuple(fc.nat(63), fc.nat(255))))
   .map(([record, changes]) => record.map((byte, at) => changes.find(([where]) => where === at)?.[1] ?? byte));
 
-test('a damaged record yields only sensors with printable names and valid addresses', () => {
-  forAll(fc.tuple(fc.oneof(overwritten, ...RECORDS.map(damagedBytes)), response), ([record, reading]) => {
-    for (const sensor of parseRecord(Buffer.from(record))) {
-      expect(sensor.name).toMatch(/^[!-~][ -~]{0,33}$/);
-      expect([sensor.number & 0xff, sensor.lun & 3]).toEqual([sensor.number, sensor.lun]);
-      if (faultOf(sensor, reading) !== undefined) expect(reading.code).toBe(0);
-    }
-  });
+test('a damaged record yields only sensors with printable names and valid addresses', async () => {
+  await forAll(
+    fc.tuple(fc.oneof(overwritten, ...RECORDS.map(damagedBytes)), response),
+    ([record, reading]) => {
+      for (const sensor of parseRecord(Buffer.from(record))) {
+        expect(sensor.name).toMatch(/^[!-~][ -~]{0,33}$/);
+        expect([sensor.number & 0xff, sensor.lun & 3]).toEqual([sensor.number, sensor.lun]);
+        if (faultOf(sensor, reading) !== undefined) expect(reading.code).toBe(0);
+      }
+    },
+  );
 });
 
 test('short responses and canceled reservations do not change the result', async () => {
   const repository = fc.shuffledSubarray(RECORDS, { minLength: 1 });
   const cancellations = fc.array(fc.nat(60), { maxLength: 5 });
-  await forAllAsync(
+  await forAll(
     fc.tuple(repository, fc.integer({ min: 5, max: 16 }), cancellations),
     async ([records, most, at]) => {
       let [requests, reservation] = [0, 0];
@@ -49,7 +52,7 @@ test('short responses and canceled reservations do not change the result', async
 });
 
 test('reading the repository ends, whatever the BMC responds', async () => {
-  await forAllAsync(fc.array(response, { minLength: 1 }), async (responses) => {
+  await forAll(fc.array(response, { minLength: 1 }), async (responses) => {
     let requests = 0;
     await readRepository(async () => {
       if (++requests > 1_000) throw new Error('too many requests');

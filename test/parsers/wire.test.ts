@@ -1,5 +1,5 @@
 /** Witness datagrams, and the authentication of all datagrams. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createDice } from '#src/sim/random.ts';
 import { deriveKeys } from '#src/wire/keys.ts';
@@ -40,32 +40,32 @@ const answer: fc.Arbitrary<WitnessAnswer> = fc.record({
   ),
 });
 
-test('witness requests and responses are read as they were written', () => {
-  forAll(request, (one) => expect(decodeWitnessRequest(encodeWitnessRequest(one))).toEqual(one));
-  forAll(answer, (one) => expect(decodeWitnessAnswer(encodeWitnessAnswer(one))).toEqual(one));
+test('witness requests and responses are read as they were written', async () => {
+  await forAll(request, (one) => expect(decodeWitnessRequest(encodeWitnessRequest(one))).toEqual(one));
+  await forAll(answer, (one) => expect(decodeWitnessAnswer(encodeWitnessAnswer(one))).toEqual(one));
 });
 
-test('a damaged request or response is rejected, or has a sender and only valid members', () => {
-  const [asked] = fc.sample(request, { numRuns: 1, seed: 5 }).map(encodeWitnessRequest);
-  const [answered] = fc.sample(answer, { numRuns: 1, seed: 5 }).map(encodeWitnessAnswer);
-  forAll(damagedBytes(asked ?? new Uint8Array()), (bytes) => {
+test('a damaged request or response is rejected, or has a sender and only valid members', async () => {
+  const [asked] = (await fc.sample(request, { numRuns: 1, seed: 5 })).map(encodeWitnessRequest);
+  const [answered] = (await fc.sample(answer, { numRuns: 1, seed: 5 })).map(encodeWitnessAnswer);
+  await forAll(damagedBytes(asked ?? new Uint8Array()), (bytes) => {
     const read = decodeWitnessRequest(bytes);
     if (read === undefined) return;
     expect(read.node).toBeGreaterThan(0);
     expect(read.vote?.members.every((id) => id > 0) ?? true).toBe(true);
   });
-  forAll(damagedBytes(answered ?? new Uint8Array()), (bytes) => {
+  await forAll(damagedBytes(answered ?? new Uint8Array()), (bytes) => {
     expect(decodeWitnessAnswer(bytes)?.witness ?? '0'.repeat(32)).toHaveLength(32);
   });
 });
 
-test('an authenticated datagram yields its original content, and a damaged one is rejected', () => {
+test('an authenticated datagram yields its original content, and a damaged one is rejected', async () => {
   const sealer = createSealer(deriveKeys('pair', [{ id: 1, secret: new Uint8Array(32) }]), createDice(1));
-  forAll(fc.uint8Array({ maxLength: 2_000 }), (plain) =>
+  await forAll(fc.uint8Array({ maxLength: 2_000 }), (plain) =>
     expect(sealer.open(sealer.seal(plain))).toEqual(Buffer.from(plain)),
   );
   const packet = sealer.seal(Buffer.from('a heartbeat'));
-  forAll(damagedBytes(packet), (bytes) => {
+  await forAll(damagedBytes(packet), (bytes) => {
     if (!Buffer.from(packet).equals(bytes)) expect(sealer.open(bytes)).toBeUndefined();
   });
 });

@@ -1,5 +1,5 @@
 /** Services start and stop in rgmanager's order. This compares 500 generated trees with a reference implementation. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadServices } from '#src/config/load-services.ts';
@@ -13,8 +13,8 @@ function ids(resources: readonly ResourceConfig[]): readonly string[] {
 }
 
 describe('500 generated trees', () => {
-  it('start and stop in the order of rgmanager', () => {
-    fc.assert(
+  it('start and stop in the order of rgmanager', async () => {
+    await fc.assert(
       fc.property(trees, (tree) => {
         const service = toService(tree);
         expect([service.id, ...ids(startOrder(service))]).toEqual(referenceStart(tree));
@@ -24,9 +24,9 @@ describe('500 generated trees', () => {
     );
   });
 
-  it('are read from files in that order, defined in place or used by ref', () => {
+  it('are read from files in that order, defined in place or used by ref', async () => {
     const refs = fc.array(fc.boolean(), { minLength: 7, maxLength: 7 });
-    fc.assert(
+    await fc.assert(
       fc.property(trees, refs, (tree, byRef) => {
         const { services } = loadServices(toXml(tree, byRef), 'tree.xml', agents);
         const [service] = services;
@@ -39,8 +39,8 @@ describe('500 generated trees', () => {
     );
   });
 
-  it('start and stop everything once, and stop nothing that is not started', () => {
-    fc.assert(
+  it('start and stop everything once, and stop nothing that is not started', async () => {
+    await fc.assert(
       fc.property(trees, (tree) => {
         const started = ids(startOrder(toService(tree)));
         expect(new Set(started).size).toBe(started.length);
@@ -50,8 +50,8 @@ describe('500 generated trees', () => {
     );
   });
 
-  it('stop in reverse order, except for addresses before Samba and sibling file systems within a file system', () => {
-    fc.assert(
+  it('stop in reverse order, except for addresses before Samba and sibling file systems within a file system', async () => {
+    await fc.assert(
       fc.property(trees, (tree) => {
         const started = ids(startOrder(toService(tree)));
         const stopped = ids(stopOrder(toService(tree)));
@@ -68,8 +68,8 @@ describe('500 generated trees', () => {
     );
   });
 
-  it('are varied enough to be meaningful', () => {
-    const all = fc.sample(trees, SEEDED);
+  it('are varied enough to be meaningful', async () => {
+    const all = await fc.sample(trees, SEEDED);
     const counts = all.map((tree) => nodesOf(tree).length);
     expect(Math.max(...counts)).toBeGreaterThan(30);
     expect(counts.filter((count) => count > 5).length).toBeGreaterThan(250);

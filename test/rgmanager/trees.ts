@@ -1,5 +1,5 @@
 /** Random services for the property tests, with arbitrary nesting of types. A fixed seed makes every run the same. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { agents } from '#src/agents/registry.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';

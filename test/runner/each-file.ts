@@ -1,6 +1,6 @@
 /** Runs before each test file: seeds all property tests, and gives the reporter what it needs to decide on a rerun (rerun.ts). */
 import { setTimeout as sleep } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeEach, expect } from 'vitest';
 import { finishAudits, hasMissedDeadline, missedDeadline } from './deadline.ts';
 import { unroutedPackets } from './offline.ts';

@@ -2,7 +2,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { auditJournal, auditLog, auditPower } from '#test/lab/audit.ts';
 import { run } from '#test/lab/run.ts';
@@ -109,6 +109,6 @@ describe('the audit of a cluster', () => {
   });
 });
 
-test('a property test without a seed of its own draws the same inputs in every run', () => {
-  expect(fc.sample(fc.nat(), 20)).toEqual(fc.sample(fc.nat(), 20));
+test('a property test without a seed of its own draws the same inputs in every run', async () => {
+  expect(await fc.sample(fc.nat(), { numRuns: 20 })).toEqual(await fc.sample(fc.nat(), { numRuns: 20 }));
 });

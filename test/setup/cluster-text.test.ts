@@ -1,5 +1,5 @@
 /** The initial cluster.xml is valid for any answers, and contains exactly those answers. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isName } from '#src/admin/setup/answers.ts';
 import { supportingFiles } from '#src/admin/setup/cluster-files.ts';
@@ -66,8 +66,8 @@ const answers: fc.Arbitrary<ClusterAnswers> = fc
     })),
   );
 
-test('it is valid, and contains every answer but no password', () => {
-  fc.assert(
+test('it is valid, and contains every answer but no password', async () => {
+  await fc.assert(
     fc.property(answers, (given) => {
       const text = clusterText(given);
       const { config, problems } = loadConfig(text, 'cluster.xml', agents, true);
@@ -89,9 +89,9 @@ test('it is valid, and contains every answer but no password', () => {
   );
 });
 
-test('services that are added later get no warning about rgmanager', () => {
+test('services that are added later get no warning about rgmanager', async () => {
   const services = `<vm name="db" priority="7"/><vm name="web" depend="vm:db" exclusive="2"/>`;
-  const [text = ''] = fc.sample(answers, 1).map(clusterText);
+  const [text = ''] = (await fc.sample(answers, { numRuns: 1 })).map(clusterText);
   const { config, problems } = loadConfig(
     text.replace(/(<rm .*)\/>/, `$1>${services}</rm>`),
     'f',

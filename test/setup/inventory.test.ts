@@ -75,8 +75,8 @@ test('parses a host without Picket whose BMC has no address', () => {
   expect(bare).toMatchObject({ name: 'n1', isRoot: false, bmc: undefined, picket: 'missing', files: [] });
 });
 
-test('parses damaged output without throwing', () => {
-  forAll(damaged(OUTPUT), (text) => {
+test('parses damaged output without throwing', async () => {
+  await forAll(damaged(OUTPUT), (text) => {
     expect(parseHostInventory(text).name).not.toMatch(/\s/);
   });
 });

@@ -1,5 +1,5 @@
 /** The cluster.xml elements for the common kinds of services. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseOffers } from '#src/admin/setup/offers.ts';
 import { removeService } from '#src/admin/setup/remove-service.ts';
@@ -43,8 +43,8 @@ const parts: fc.Arbitrary<ServiceParts> = fc.record({
   unit: optional(fc.constantFrom('nginx', 'postgresql@15-main')),
 });
 
-test('any combination of parts produces a service without errors or warnings', () => {
-  fc.assert(
+test('any combination of parts produces a service without errors or warnings', async () => {
+  await fc.assert(
     fc.property(parts, (given) => {
       const edited = addToRm(CLUSTER, serviceLines('shop', given, undefined));
       if ('problem' in edited) throw new Error(edited.problem);
@@ -68,13 +68,13 @@ UUID="0a-3" FSTYPE="swap" SIZE="1G" MOUNTPOINT=""
 drbd r0 r1
 `;
 
-test('suggests startable units and unmounted file systems', () => {
+test('suggests startable units and unmounted file systems', async () => {
   expect(parseOffers(OUTPUT)).toEqual({
     units: ['nginx', 'postgresql@15-main'],
     volumes: [{ device: 'UUID=0a-1', type: 'ext4', size: '1T' }],
     drbd: ['r0', 'r1'],
   });
-  forAll(damaged(OUTPUT), (text) => expect(parseOffers(text).units.join('')).not.toMatch(/\s/));
+  await forAll(damaged(OUTPUT), (text) => expect(parseOffers(text).units.join('')).not.toMatch(/\s/));
 });
 
 test.each([

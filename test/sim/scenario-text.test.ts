@@ -1,5 +1,5 @@
 /** Scenario files survive printing and parsing, and mistakes in them are reported clearly. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { createDice } from '#src/sim/random.ts';
 import type { Action, Simulation } from '#test/simulator/actions/action.ts';
@@ -176,8 +176,8 @@ function simulation(...lines: readonly string[]): string {
 }
 
 describe('a scenario', () => {
-  test('with any actions is unchanged by printing and parsing', () => {
-    fc.assert(
+  test('with any actions is unchanged by printing and parsing', async () => {
+    await fc.assert(
       fc.property(SIMULATION, (given) => {
         const text = printSimulation(given, 'Printed.');
         expect(read(text).simulation).toEqual(given);

@@ -1,6 +1,6 @@
 /** The verdicts follow cloud-init's handlers and PyYAML. */
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { usableContent } from '#src/admin/storage/cloud-init-files.ts';
 import { HostError } from '#src/base/ports.ts';
@@ -16,6 +16,7 @@ test.each([
   `\n${USER}password: again\n`,
   '#cloud-config\n---\npackages: [\n  a,\n  b\n]\nruncmd:\n- [wget, -O, -, x]\n- [tar, xf, -]\n- "printf a:\t"\n',
   '#cloud-config\nwrite_files:\n- content: |\n    all:\tx\n    \techo\n  mode: !!str 644\n',
+  '#cloud-config\na: "x\ny"\nb: "x"#c\nc: !!binary aGk=\n',
   '#!/bin/sh\n\techo a: b: c\n',
   '## template: jinja\n#cloud-config\nhostname: {{ v1.id }}\n',
   'Content-Type: multipart/mixed; boundary=x\nMIME-Version: 1.0\n',
@@ -39,6 +40,7 @@ test.each<[string | Buffer, RegExp]>([
   [USER.replace(': ', ':\t'), /^f:2: .*Use spaces/],
   [USER.replace('S3', '*S3'), /^f:2: .*in quotes/],
   [USER.replace('S3', '!S3'), /in quotes/],
+  [USER.replace('S3', '"S3'), /within a double quoted scalar/],
   ['#cloud-config\npassword:S3CRET\n', /^f:2: .*space after the colon/],
   [`${USER}---\na: b\n`, /^f:5: .*several documents/],
   [Buffer.from(`${USER}# B\xfcro\n`, 'latin1'), /^f:5: .*UTF-8/],
@@ -48,7 +50,7 @@ test.each<[string | Buffer, RegExp]>([
   expect(() => content(data)).not.toThrow('S3CRET');
 });
 
-test('damaged network settings are accepted or refused with a line', () => {
+test('damaged network settings are accepted or refused with a line', async () => {
   const piece = fc.constantFrom(
     'a',
     ': ',
@@ -68,7 +70,7 @@ test('damaged network settings are accepted or refused with a line', () => {
     '---',
     '\0',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 20 }), (pieces) => {
       try {
         content(pieces.join(''), 'network-config');

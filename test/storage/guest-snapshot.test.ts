@@ -1,5 +1,5 @@
 /** `picket guest snapshot` and `picket guest revert`. crashes.simulation.test.ts repeats them after each interruption. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { dataDisks } from '#src/admin/backup/restore/present-disks.ts';
 import { restoreCommand } from '#src/admin/backup/restore/repetition.ts';
@@ -196,7 +196,7 @@ test('a damaged record is replaced by an intact copy, or is reported with its lo
     fc.json(),
     fc.nat(content.length - 1).map((end) => content.slice(0, end)),
   );
-  fc.assert(fc.property(damaged, (text) => parseRecord(text) === undefined));
+  await fc.assert(fc.property(damaged, (text) => parseRecord(text) === undefined));
   putFile(world.hosts[1].files, path, '{');
   expect((await run(world, diskRemove('web-s1'))).message).toContain('belongs to the snapshot');
   await succeed(structuredClone(world), guestRevert());

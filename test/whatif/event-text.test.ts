@@ -1,5 +1,5 @@
 /** Parses the events of `picket simulate`, and reports syntax errors. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Happening } from '#src/sim/whatif/event.ts';
 import { FORMS } from '#src/sim/whatif/event-forms.ts';
@@ -86,7 +86,7 @@ describe('a syntax error reports its position and the expected input', () => {
   });
 });
 
-test('every form is parsed with the names from a file, regardless of whitespace', () => {
+test('every form is parsed with the names from a file, regardless of whitespace', async () => {
   const names = {
     NODE: 'node1',
     LINK: 'sn',
@@ -102,7 +102,7 @@ test('every form is parsed with the names from a file, regardless of whitespace'
       .map((word) => (word in names ? names[word as keyof typeof names] : word))
       .join(' '),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...written),
       fc.nat(86_400),
@@ -115,7 +115,7 @@ test('every form is parsed with the names from a file, regardless of whitespace'
   );
 });
 
-test('any text is either parsed or rejected with a message', () => {
+test('any text is either parsed or rejected with a message', async () => {
   const word = fc.constantFrom(
     ...FORMS.flatMap(({ syntax: message }) => message.split(' ')),
     'node1',
@@ -125,7 +125,7 @@ test('any text is either parsed or rejected with a message', () => {
     ',',
     '\u0000',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(word, fc.string()), { maxLength: 8 }), (message) => {
       expect(refused(message.join(' ')).length).toBeGreaterThan(0);
     }),

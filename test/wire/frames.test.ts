@@ -1,5 +1,5 @@
 /** Every message between nodes survives encoding and decoding, and invalid data is rejected. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { writeIncarnation } from '#src/wire/epochs.ts';
 import {
@@ -125,8 +125,8 @@ const frame: fc.Arbitrary<Frame> = fc.record({
   body: fc.oneof(request, reply, hello),
 });
 
-test('every message is read as it was written', () => {
-  fc.assert(
+test('every message is read as it was written', async () => {
+  await fc.assert(
     fc.property(frame, (one) => void expect(decodeFrame(encodeFrame(one))).toEqual(one)),
     {
       numRuns: 500,
@@ -147,8 +147,8 @@ test.each([
   expect(decodeFrame(bytes)?.body).toMatchObject({ operation });
 });
 
-test('garbage is rejected without an exception', () => {
-  fc.assert(
+test('garbage is rejected without an exception', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 400 }), (bytes) => {
       decodeFrame(bytes);
     }),
@@ -156,9 +156,9 @@ test('garbage is rejected without an exception', () => {
   );
 });
 
-test('a message with changed bytes is rejected or decoded, but never causes an exception', () => {
+test('a message with changed bytes is rejected or decoded, but never causes an exception', async () => {
   const change = fc.record({ at: fc.nat(), to: fc.integer({ min: 0, max: 255 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(frame, fc.array(change, { minLength: 1, maxLength: 6 }), (one, changes) => {
       const bytes = Uint8Array.from(encodeFrame(one));
       for (const { at, to } of changes) bytes[at % bytes.length] = to;

@@ -1,5 +1,5 @@
 /** Heartbeats survive encoding and decoding and fit in a datagram, and garbage is rejected. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { createDice } from '#src/sim/random.ts';
 import { decodeHeartbeat, encodeHeartbeat } from '#src/wire/heartbeat-codec.ts';
@@ -8,15 +8,15 @@ import { createSealer } from '#src/wire/seal.ts';
 import { boot, epoch, heartbeat } from '../membership/support/samples.ts';
 import { anyHeartbeat } from './support.ts';
 
-test('every heartbeat is read as it was written', () => {
-  fc.assert(
+test('every heartbeat is read as it was written', async () => {
+  await fc.assert(
     fc.property(anyHeartbeat, (one) => void expect(decodeHeartbeat(encodeHeartbeat(one))).toEqual(one)),
   );
 });
 
 describe('an invalid heartbeat', () => {
-  test('is rejected without an exception, regardless of its bytes', () => {
-    fc.assert(
+  test('is rejected without an exception, regardless of its bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         const read = decodeHeartbeat(bytes);
         return read === undefined || (read.sender >= 1 && /^[0-9a-f]{32}$/.test(read.incarnation.boot));
@@ -25,9 +25,9 @@ describe('an invalid heartbeat', () => {
     );
   });
 
-  test('with changed bytes is rejected or still well-formed', () => {
+  test('with changed bytes is rejected or still well-formed', async () => {
     const change = fc.record({ at: fc.nat(), to: fc.integer({ min: 0, max: 255 }) });
-    fc.assert(
+    await fc.assert(
       fc.property(anyHeartbeat, fc.array(change, { minLength: 1, maxLength: 5 }), (one, changes) => {
         const bytes = Uint8Array.from(encodeHeartbeat(one));
         for (const { at, to } of changes) bytes[at % bytes.length] = to;

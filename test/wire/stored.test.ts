@@ -1,5 +1,5 @@
 /** Files from other versions or bad disks are read correctly or reported as damaged, without an exception. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { asHistory, historyText } from '#src/cluster/base/config-history.ts';
 import { checksum } from '#src/wire/checksum.ts';
@@ -13,8 +13,8 @@ const object = fc.dictionary(
 );
 const asJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 
-test('stored data round-trips, and an earlier version recognizes it as a later format', () => {
-  fc.assert(
+test('stored data round-trips, and an earlier version recognizes it as a later format', async () => {
+  await fc.assert(
     fc.property(object, fc.integer({ min: 1, max: 999 }), (value, format) => {
       const bytes = writeStored(NAME, format, JSON.stringify(value));
       expect(readStored(NAME, format, bytes)).toEqual({ kind: 'whole', value: asJson(value) });
@@ -40,9 +40,9 @@ test.each([
   });
 });
 
-test('anything else is damaged', () => {
+test('anything else is damaged', async () => {
   const begin = fc.constantFrom('', 'picket-test', 'picket-test 1 ', 'picket-test x\n', 'picket-test 0 ');
-  fc.assert(
+  await fc.assert(
     fc.property(begin, fc.uint8Array(), (prefix, rest) => {
       const bytes = Buffer.concat([Buffer.from(prefix), Buffer.from(rest)]);
       expect(readStored(NAME, 1, bytes)).toEqual({ kind: 'damaged' });
@@ -58,13 +58,13 @@ const entry = fc.record({
   why: fc.string(),
 });
 
-test('a history round-trips, and only valid entries are read from any other text', () => {
-  fc.assert(
+test('a history round-trips, and only valid entries are read from any other text', async () => {
+  await fc.assert(
     fc.property(fc.array(entry, { minLength: 1 }), (entries) => {
       expect(asHistory(historyText(entries))).toEqual({ entries });
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.string(),

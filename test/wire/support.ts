@@ -1,5 +1,5 @@
 /** Arbitrary wire values for property tests. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Echo, Epoch, Heartbeat, Incarnation, LedgerRecord, Member } from '#src/wire/types.ts';
 
 const number = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });

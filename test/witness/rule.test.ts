@@ -1,5 +1,5 @@
 /** Which partition gets the vote. Two partitions never hold it at the same time. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type Holder, judgeVote, sameVote, withBoot } from '#src/membership/witness/rule.ts';
 import { boot, epoch, member } from '../membership/support/samples.ts';
@@ -102,14 +102,14 @@ describe('the vote', () => {
     expect([0, 5_000, 10 ** 9].map(ask)).toEqual([200, 5_000, 7_200_000]);
   });
 
-  test('is never valid in two partitions at the same time, because a grant lasts half a lease', () => {
+  test('is never valid in two partitions at the same time, because a grant lasts half a lease', async () => {
     const request = fc.record({
       after: fc.integer({ min: 1, max: LEASE }),
       node: fc.integer({ min: 1, max: 2 }),
       // The node forms a new view alone, or keeps its current view.
       restarted: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(request, { maxLength: 40 }), (requests) => {
         let now = 0;
         let highest = 0;

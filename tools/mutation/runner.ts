@@ -6,7 +6,7 @@ import { globSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { collected, type Test } from './collect.ts';
 import { TARGETS } from './targets.ts';
 

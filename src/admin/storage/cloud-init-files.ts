@@ -1,5 +1,5 @@
 /** Refuses the files that cloud-init would ignore, because the user could not log in to find out why. No error quotes a file. */
-import { loadAll, YAMLException } from 'js-yaml';
+import { loadAll, YAML11_SCHEMA, YAMLException } from 'js-yaml';
 import { plainText } from '#src/base/text-file.ts';
 import { fail } from './node.ts';
 
@@ -11,6 +11,9 @@ const OTHER_FORMATS = [
   /^(?:#ps1|rem cmd|<powershell>|<script>|content-type:)/i,
 ];
 const MIME_HEADER_BYTES = 4096;
+const INDENTATION = ' '.repeat(80);
+/** The characters that repeated attempts may parse in total, which takes about a second. */
+const MOST_PARSED = 30_000_000;
 
 /** Returns the content for the guest, which is in UTF-8 without a byte order mark. */
 export function usableContent(name: SeedFile, path: string, data: Buffer): Uint8Array {
@@ -40,13 +43,33 @@ export function usableContent(name: SeedFile, path: string, data: Buffer): Uint8
   return Buffer.from(text);
 }
 
+/** Adapts the text to the differences between js-yaml and PyYAML, without moving any of it to another line. */
+function loadLikeCloudInit(text: string): readonly unknown[] {
+  // PyYAML accepts a lone hyphen in brackets and a comment directly after a quote, and refuses a tab before a value.
+  const lines = text
+    .replaceAll(/-(?=[,\]])/g, '_')
+    .replaceAll(/([:-] +(?:"[^"\\\n]*"|'[^'\n]*'))#/g, '$1 #')
+    .replaceAll(/:\t[\w\t /]/g, ': @')
+    .split(/\r\n?|\n/);
+  for (let parsed = 0; parsed < MOST_PARSED; parsed += text.length + INDENTATION.length) {
+    try {
+      return loadAll(lines.join('\n'), { json: true, schema: YAML11_SCHEMA });
+    } catch (error) {
+      // It also accepts any indentation within brackets and quotes.
+      const line =
+        error instanceof YAMLException && error.reason === 'deficient indentation'
+          ? error.mark?.line
+          : undefined;
+      if (line === undefined || lines[line]?.startsWith(INDENTATION) !== false) throw error;
+      lines[line] = INDENTATION + lines[line];
+    }
+  }
+  return [];
+}
+
 function yamlProblem(text: string): { readonly index: number; readonly text: string } | undefined {
-  // cloud-init's parser accepts a lone hyphen in brackets, and refuses a tab before a value. No position changes.
-  const adapted = text.replaceAll(/-(?=[,\]])/g, '_').replaceAll(/:\t[\w\t /]/g, ': @');
   try {
-    const documents = loadAll(adapted, null, { json: true }).filter(
-      (one) => one !== null && one !== undefined,
-    );
+    const documents = loadLikeCloudInit(text).filter((one) => one !== null && one !== undefined);
     if (documents.length > 1)
       return { index: text.lastIndexOf('\n---') + 1, text: 'it has several documents. Remove the line ---' };
     const [document = {}] = documents;

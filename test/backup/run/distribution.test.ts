@@ -1,5 +1,5 @@
 /** A scheduled run on a model of three nodes, whose guests move at random moments. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { distribute } from '#src/admin/backup/run/distribution.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
@@ -52,7 +52,7 @@ function model(wait: (node?: string) => Promise<unknown>, passive: readonly stri
 test('each guest is saved exactly once, by its own node unless that node lacks the schedule', async () => {
   const moves = fc.array(fc.tuple(fc.nat(GUESTS.length - 1), fc.constantFrom(...NODES)), { maxLength: 3 });
   await fc.assert(
-    fc.asyncProperty(fc.scheduler(), moves, fc.subarray(['n3']), async (scheduler, planned, passive) => {
+    fc.property(fc.scheduler(), moves, fc.subarray(['n3']), async (scheduler, planned, passive) => {
       const wait = () => scheduler.schedule(Promise.resolve());
       const { services, saved, results } = model(wait, passive);
       for (const [count, [index, owner]] of planned.entries())

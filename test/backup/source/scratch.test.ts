@@ -1,5 +1,5 @@
 /** The place and the size of the scratch space, and the removal of its volumes. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Context } from '#src/admin/backup/source/context.ts';
 import { runFile } from '#src/admin/backup/source/protocol.ts';
@@ -133,7 +133,7 @@ test.each([
 test('any name of a group is recognized', async () => {
   const names = fc.stringMatching(/^[a1_][a1_.+-]{0,6}$/);
   await fc.assert(
-    fc.asyncProperty(names, names, async (vg, lv) => {
+    fc.property(names, names, async (vg, lv) => {
       const mapped = [vg, lv].map((name) => name.replaceAll('-', '--')).join('-');
       const { context, volumes } = pool({ stack: `drbd7 disk\n${mapped} lvm`, groups: [group(vg, 100)] });
       await openScratch(context, POOLED);

@@ -1,5 +1,5 @@
 /** After any sequence of cluster.xml versions, a cluster runs the same resources as one that started with the last. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
@@ -59,31 +59,27 @@ function wanted(all: readonly ServiceConfig[]): Readonly<Record<string, string>>
 
 test('any sequence of versions converges on the last one, and no resource ever runs twice', async () => {
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(version, { minLength: 2, maxLength: 5 }),
-      fc.nat(1000),
-      async (versions, seed) => {
-        const [first, ...later] = versions.map(services);
-        const world = await runningCluster({ nodes: 2, domains: DOMAINS, services: first ?? [] }, seed);
-        for (const [index, next] of later.entries()) {
-          const result = await push(world, 1 + (index % 2), nextVersion(world.config, index + 2, next));
-          expect(result).toMatchObject({ ok: true, problems: [] });
-        }
-        await world.until('all follow', () => follows(world, later.length + 1));
-        await world.run(30_000);
-        const last = later.at(-1) ?? [];
-        expect(withoutNodes(activeResources(world, IDS))).toEqual(wanted(last));
-        expect(
-          statusOf(world, 1)
-            .services.map(({ id }) => id)
-            .toSorted(),
-        ).toEqual(last.map(({ id }) => id).toSorted());
-        const failures = world.events.filter(({ text }) =>
-          /^(?:resource\.failed|service\.(?:failed|error|recovering)) /.test(text),
-        );
-        expect(failures).toEqual([]);
-      },
-    ),
+    fc.property(fc.array(version, { minLength: 2, maxLength: 5 }), fc.nat(1000), async (versions, seed) => {
+      const [first, ...later] = versions.map(services);
+      const world = await runningCluster({ nodes: 2, domains: DOMAINS, services: first ?? [] }, seed);
+      for (const [index, next] of later.entries()) {
+        const result = await push(world, 1 + (index % 2), nextVersion(world.config, index + 2, next));
+        expect(result).toMatchObject({ ok: true, problems: [] });
+      }
+      await world.until('all follow', () => follows(world, later.length + 1));
+      await world.run(30_000);
+      const last = later.at(-1) ?? [];
+      expect(withoutNodes(activeResources(world, IDS))).toEqual(wanted(last));
+      expect(
+        statusOf(world, 1)
+          .services.map(({ id }) => id)
+          .toSorted(),
+      ).toEqual(last.map(({ id }) => id).toSorted());
+      const failures = world.events.filter(({ text }) =>
+        /^(?:resource\.failed|service\.(?:failed|error|recovering)) /.test(text),
+      );
+      expect(failures).toEqual([]);
+    }),
     { numRuns: thorough ? 20 : 7, seed: 4, endOnFailure: false },
   );
 });

@@ -2,7 +2,7 @@
  * For random services and random events, the placement rules hold at every command, and eventually every service that
  * can run is running.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { wantsStart } from '#src/resources/rules/service-record.ts';
@@ -159,7 +159,7 @@ function apply(
 describe('the rules between services', () => {
   test('hold at every command, and every service that can run eventually does', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         services,
         actions,
         fc.array(fc.nat(99), { minLength: 50, maxLength: 50 }),

@@ -1,5 +1,5 @@
 /** A service starts in the order of its line in haresources, left to right, and stops right to left. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { startOrder, stopOrder } from '#src/config/resources/order.ts';
@@ -28,9 +28,9 @@ function markOf({ name, attributes }: ResourceConfig): number {
   return Number(/\d+/.exec(text)?.[0]);
 }
 
-it('for any line, also when the programs are systemd units', () => {
+it('for any line, also when the programs are systemd units', async () => {
   const line = fc.array(fc.constantFrom(...WORDS), { minLength: 1, maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(line, fc.boolean(), (args, systemd) => {
       const text = `alpha ${args.map((word, index) => word(index + 1)).join(' ')}`;
       const [service] = services(text, { systemd });

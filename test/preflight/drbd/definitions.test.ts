@@ -1,5 +1,5 @@
 /** Parsing the output of `drbdadm dump-xml`, including damaged and truncated output. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseDefinitions, valuesOf } from '#src/drbd/definitions.ts';
 import { damaged, forAll } from '#test/parsers/damaged.ts';
@@ -47,8 +47,8 @@ test('a dump without resources yields an empty list', () => {
   expect(parseDefinitions('<config file="/etc/drbd.conf">\n</config>\n')).toEqual([]);
 });
 
-test('a damaged dump is rejected, or has names for its resources, hosts and devices', () => {
-  forAll(damaged(GOOD_84, GOOD_9, ODD_84, ODD_9), (xml) => {
+test('a damaged dump is rejected, or has names for its resources, hosts and devices', async () => {
+  await forAll(damaged(GOOD_84, GOOD_9, ODD_84, ODD_9), (xml) => {
     for (const { name, file, hosts, connections } of parseDefinitions(xml) ?? []) {
       expect(name).not.toBe('');
       expect(file).not.toBe('');
@@ -61,8 +61,8 @@ test('a damaged dump is rejected, or has names for its resources, hosts and devi
   });
 });
 
-test('a truncated dump is not mistaken for one with fewer resources', () => {
-  forAll(fc.nat({ max: GOOD_84.length - 3 }), (end) =>
+test('a truncated dump is not mistaken for one with fewer resources', async () => {
+  await forAll(fc.nat({ max: GOOD_84.length - 3 }), (end) =>
     expect(parseDefinitions(GOOD_84.slice(0, end))).toBeUndefined(),
   );
 });

@@ -1,5 +1,5 @@
 /** What each kind of target receives for an alert, and how a failed delivery is explained. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Command, CommandOutcome, PostOutcome } from '#src/base/ports.ts';
 import type { AlertTarget } from '#src/config/model.ts';
@@ -202,7 +202,7 @@ const isText = (shown: string, text: string): boolean =>
 test('names and messages stay text in every format', async () => {
   const usual = [...parseMail((await sent(MAIL, ALERT)).body).headers.keys()];
   await fc.assert(
-    fc.asyncProperty(hostileAlert, async (alert) => {
+    fc.property(hostileAlert, async (alert) => {
       const [subject, text] = [subjectOf(alert), bodyOf(alert)];
       expect(`${subject}${text}`).not.toMatch(/(?!\n)[\p{Cc}\p{Cs}\u2028\u202e]/u);
       expect(`${subject}\n${text}`.split('\n')).toHaveLength(7);

@@ -1,5 +1,5 @@
 /** The stop order of dependent services, and which dependents must be stopped. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ServiceConfig } from '#src/config/model.ts';
 import {
@@ -131,9 +131,9 @@ describe('the order of stopping a whole node', () => {
     ]);
   });
 
-  it('never stops a service before its dependents, for any dependency graph', () => {
+  it('never stops a service before its dependents, for any dependency graph', async () => {
     const graph = fc.array(fc.array(fc.nat(30), { maxLength: 3 }), { minLength: 1, maxLength: 25 });
-    fc.assert(
+    await fc.assert(
       fc.property(graph, fc.boolean(), (edges, withInstances) => {
         // Edges only point to earlier services, because the parser rejects cycles.
         const all = services(

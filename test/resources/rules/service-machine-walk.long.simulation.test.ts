@@ -2,7 +2,7 @@
  * Walks the service machine through every state and event, and every reachable entry with two or three nodes. After
  * each step, it checks that there is at most one owner and that no failed or disabled service starts.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ServiceEvent, StepResult } from '#src/resources/rules/service-events.ts';
 import { step } from '#src/resources/rules/service-machine.ts';
@@ -309,8 +309,8 @@ describe('any sequence of events', () => {
     { maxLength: 80 },
   );
 
-  it('is safe on three nodes', () => {
-    fc.assert(
+  it('is safe on three nodes', async () => {
+    await fc.assert(
       fc.property(course, (steps) => {
         let world: World = { entry: entry('stopped'), mayRun: new Set() };
         let now = NOW;
@@ -325,8 +325,8 @@ describe('any sequence of events', () => {
     );
   });
 
-  it('behaves the same after another coordinator reads the entry from disk', () => {
-    fc.assert(
+  it('behaves the same after another coordinator reads the entry from disk', async () => {
+    await fc.assert(
       fc.property(course, (steps) => {
         let kept = entry('stopped');
         let copied = entry('stopped');

@@ -1,5 +1,5 @@
 /** Service records that other versions may have written. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { UNTOUCHED } from '#src/resources/rules/service-record.ts';
@@ -54,10 +54,10 @@ test('an operator who has cleaned up may disable it, which restores a known stat
   expect([accepted, after.state, after.owner, 'foreignState' in after]).toEqual([true, 'disabled', 0, false]);
 });
 
-test('any record can be shown and queried, and does not affect other services', () => {
+test('any record can be shown and queried, and does not affect other services', async () => {
   const fields = Object.fromEntries(Object.keys(WHOLE).map((field) => [field, fc.jsonValue()]));
   const some = fc.record(fields, { requiredKeys: [] }).map((changed) => ({ ...WHOLE, ...changed }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(some, fc.jsonValue()), (value) => {
       const entry = readEntry(value);
       if (entry === undefined) return;

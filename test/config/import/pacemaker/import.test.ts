@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import { damaged, forAllAsync } from '#test/parsers/damaged.ts';
+import { damaged, forAll } from '#test/parsers/damaged.ts';
 import { imported, notesOf, problemsOf } from '../samples.ts';
 import { brokenConstraints } from './constraints.ts';
 import { cib, importCib, pairs, primitive } from './samples.ts';
@@ -166,7 +166,7 @@ test('random constraints either hold in the result or are refused', async () => 
   );
   const resources = `${dummies('a', 'b', 'f')}<group id="c">${dummies('c1', 'c2')}</group>${primitive('d', 'systemd:d')}${guest}<clone id="all">${dummies('each')}</clone>`;
   let converted = 0;
-  await forAllAsync(fc.array(constraint, { maxLength: 4 }), async (all) => {
+  await forAll(fc.array(constraint, { maxLength: 4 }), async (all) => {
     const text = cib(resources, all.map((one, index) => one.replace('ID', `k${index}`)).join('\n'));
     const result = await importCib(text);
     const { config } = result.xml === undefined ? {} : loadConfig(result.xml, 'cluster.xml', agents);
@@ -182,8 +182,8 @@ test('damaged files are converted or refused, and no finding contains a password
     expect(result.xml === undefined).toBe(result.problems.length > 0);
     expect([...notesOf(result), ...problemsOf(result)].join()).not.toContain(SECRET);
   };
-  await forAllAsync(damaged(WEB), async (text) => check(await importCib(text, { bmcs: [] })));
-  await forAllAsync(damaged(COROSYNC), async (text) => check(await importCib(WEB, { addresses: [] }, text)));
+  await forAll(damaged(WEB), async (text) => check(await importCib(text, { bmcs: [] })));
+  await forAll(damaged(COROSYNC), async (text) => check(await importCib(WEB, { addresses: [] }, text)));
 });
 
 describe('a fence device that could report a running node as off', () => {
