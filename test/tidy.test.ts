@@ -204,7 +204,7 @@ describe('the architecture', () => {
       ]),
     );
     // Files without remaining imports are removed first. The rest are part of a cycle or depend on one.
-    for (let before = -1; before !== open.size; ) {
+    for (let before = -1; before !== open.size;) {
       before = open.size;
       for (const [path, imports] of open) if (![...imports].some((one) => open.has(one))) open.delete(path);
     }

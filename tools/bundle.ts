@@ -1,8 +1,8 @@
 /**
  * `npm run bundle [DIRECTORY]`: compiles everything that runs on a host to plain JavaScript in DIRECTORY (default:
- * dist). The bundle needs only Node.js 24, without node_modules or the sources, and starts in half the time.
+ * dist). The bundle needs only Node.js 26, without node_modules or the sources, and starts in half the time.
  */
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 import { commitOf } from '#src/apps/cli/version.ts';
@@ -57,7 +57,7 @@ const { metafile } = await build({
   splitting: true,
   format: 'esm',
   platform: 'node',
-  target: 'node24',
+  target: 'node26',
   plugins: [httpOnDemand],
   // Only a checkout compiles the web page at run time.
   external: ['./compile-page.ts'],
@@ -78,19 +78,9 @@ const page = await compilePage();
 mkdirSync(`${directory}/page`);
 for (const [name, contents] of page.files) writeFileSync(`${directory}/page/${name}`, contents);
 
-// The daemon locks its code in memory through koffi. On a platform without this addon, it uses large pages instead.
-const addon = `${ROOT}/node_modules/@koromix/koffi-linux-${process.arch}/linux_${process.arch}/koffi.node`;
-const hasAddon = existsSync(addon);
-if (hasAddon) cpSync(addon, `${directory}/koffi.node`);
-
 // The licenses of the bundled packages must be distributed with their code.
 const packages = [...Object.keys(metafile.inputs), ...page.inputs].map((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0]);
-if (hasAddon) packages.push('node_modules/koffi');
 const licenses = [...new Set(packages)].filter((path) => path !== undefined).sort().map(licenseOf);
-if (hasAddon) {
-  const text = readFileSync(`${ROOT}/node_modules/koffi/vendor/node-addon-api/LICENSE.md`, 'utf8');
-  licenses.push(`--- node-addon-api (compiled into koffi.node), MIT\n\n${text.trim()}\n`);
-}
 writeFileSync(`${directory}/LICENSES.txt`, licenses.join('\n'));
 
 function licenseOf(path: string): string {

@@ -16,7 +16,7 @@ jobs:
     # The integration tests install Debian packages, and create namespaces, control groups and loop devices.
     # The disks of the lab's hosts are overlays in /tmp, which therefore cannot be on the container's own overlay.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init --cgroupns=host --volume /dev:/dev --volume /sys/fs/cgroup:/sys/fs/cgroup --volume /tmp
     steps:
       - uses: actions/checkout@v7

@@ -14,7 +14,7 @@ function ask(): void {
     socket.write(request);
   };
   socket.on('connect', next);
-  socket.on('data', (data) => {
+  socket.on('data', (data: Buffer) => {
     for (let at = data.indexOf(END); at >= 0; at = data.indexOf(END, at + 1)) left -= 1;
     if (left <= 0) next();
   });

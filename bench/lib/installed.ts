@@ -1,5 +1,4 @@
 /** The benchmarks run the current checkout, installed with the same layout as the package. */
-import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { AS_UNIT } from '#test/lab/as-unit.ts';
 import { installPicket, ROOT } from '#test/lab/install.ts';
@@ -19,8 +18,6 @@ export async function installed(): Promise<string> {
 export async function installedRelease(): Promise<string> {
   const home = `${HOME}-release`;
   installReleased(home);
-  // The archive omits the addon, without which the daemon uses more memory.
-  cpSync(`${await installed()}/dist/koffi.node`, `${home}/dist/koffi.node`);
   return home;
 }
 

@@ -18,6 +18,7 @@ AutoReqProv: no
 # The libraries that Node.js needs, under names that are the same in all distributions.
 Requires: libc.so.6(GLIBC_2.28)(64bit)
 Requires: libstdc++.so.6()(64bit)
+Requires: libatomic.so.1()(64bit)
 Requires: libgcc_s.so.1()(64bit)
 
 %description

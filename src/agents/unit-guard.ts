@@ -105,7 +105,7 @@ export function createUnitGuard(deps: UnitGuardDeps): (units: ManagedUnits) => v
 
   async function updateUntilCurrent(): Promise<void> {
     updating = true;
-    for (let done: ManagedUnits | undefined; done !== wanted; ) {
+    for (let done: ManagedUnits | undefined; done !== wanted;) {
       done = wanted;
       const error = (await update()) ?? '';
       if (error !== '' && error !== lastError)

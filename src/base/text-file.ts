@@ -14,7 +14,7 @@ function refuse(message: string): never {
 /** Reading stops at the limit, because the path may be a disk image or an endless device. */
 export async function readLimited(path: string, readAt: ReadAt): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
-  for (let size = 0; size <= LIMIT_MIB << 20; ) {
+  for (let size = 0; size <= LIMIT_MIB << 20;) {
     const chunk = (await readAt(size)) ?? refuse(`${path} does not exist`);
     if (chunk.length === 0) return Buffer.concat(chunks);
     chunks.push(chunk);

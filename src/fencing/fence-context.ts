@@ -43,14 +43,7 @@ export interface FenceContext {
 
 /** Any result of the machine's actors. */
 type Answer =
-  | PowerCheck
-  | MethodPlan
-  | UnusableMethod
-  | PowerOffResult
-  | Postponed
-  | Proof
-  | AttemptFailure
-  | HelpAnswer;
+  PowerCheck | MethodPlan | UnusableMethod | PowerOffResult | Postponed | Proof | AttemptFailure | HelpAnswer;
 
 const FIRST_PAUSE: Millis = 1_000;
 const LONGEST_PAUSE: Millis = 60_000;

@@ -113,8 +113,7 @@ export interface Helped {
 }
 
 export type HelpAnswer =
-  | Helped
-  | { readonly kind: 'failed'; readonly device: string; readonly reason: string };
+  Helped | { readonly kind: 'failed'; readonly device: string; readonly reason: string };
 
 /** `until` and `retryAt` are in wall-clock ms, for display. No field ever contains a secret. */
 export type FenceProgress =

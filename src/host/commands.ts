@@ -157,7 +157,7 @@ function dial(path: string, receive: (bytes: Uint8Array) => void, ended: (how: s
     socket.destroy();
     ended(how);
   };
-  socket.on('data', (bytes) => {
+  socket.on('data', (bytes: Buffer) => {
     if (!finished) receive(bytes);
   });
   socket.on('error', (error) => finish(hostError(error, `communicate with ${path}`).message));

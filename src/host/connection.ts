@@ -58,7 +58,7 @@ export function createConnection(socket: TLSSocket, remote: Address): Connection
       if (listening) throw new Error('onFrame may be set only once');
       listening = true;
       const reader = createFrameReader();
-      socket.on('data', (piece) => {
+      socket.on('data', (piece: Buffer) => {
         if (reason !== undefined) return;
         const frames = reader.push(piece);
         if (frames === 'too-long')

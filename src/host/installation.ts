@@ -13,12 +13,6 @@ export function programFile(path: string): string {
   return fileURLToPath(new URL(file, HERE));
 }
 
-/** Path of koffi's native addon, which is missing on a platform for which it was not installed. */
-export function koffiFile(): string {
-  const installed = `../../node_modules/@koromix/koffi-linux-${process.arch}/linux_${process.arch}/`;
-  return fileURLToPath(new URL(`${HAS_SOURCES ? installed : BUNDLE}koffi.node`, HERE));
-}
-
 /** Path of a command in bin/, for a shell. */
 export function commandFile(name: string): string {
   return fileURLToPath(new URL(`${HAS_SOURCES ? '../../' : `${BUNDLE}../`}bin/${name}`, HERE));

@@ -1,10 +1,9 @@
 /**
  * Sends requests to the host's BMC through the kernel's ipmi_devintf (include/uapi/linux/ipmi.h), from a dedicated
- * thread. That driver has only ioctls, which Node.js lacks, so they are called through koffi.
+ * thread. That driver has only ioctls, which are called through node:ffi.
  */
 import type { Millis } from '#src/base/ports.ts';
 import { createCallThread } from '#src/host/device-thread.ts';
-import { koffiFile } from '#src/host/installation.ts';
 
 export interface IpmiThread {
   /**
@@ -30,10 +29,17 @@ export interface IpmiThread {
  * while the thread is in a system call.
  */
 const CALLS = `
-const [SEND_COMMAND, RECEIVE_MSG_TRUNC] = [0x8028690d, 0xc030690b];
-const [SYSTEM_INTERFACE, BMC_CHANNEL, RESPONSE, POLLIN, EINTR, EAGAIN] = [0x0c, 0x0f, 1, 1, 4, 11];
+const [SEND_COMMAND, RECEIVE_MSG_TRUNC] = [0x8028690dn, 0xc030690bn];
+const [SYSTEM_INTERFACE, BMC_CHANNEL, RESPONSE, POLLIN] = [0x0c, 0x0f, 1, 1];
+const ffi = require('node:ffi');
+const libc = ffi.dlopen(null, {
+  ioctl: { arguments: ['i32', 'u64', 'pointer'], return: 'i32' },
+  poll: { arguments: ['pointer', 'u64', 'i32'], return: 'i32' },
+  __errno_location: { return: 'pointer' },
+}).functions;
+const ERRNO = libc.__errno_location();
 const memory = Buffer.alloc(1024);
-let libc;
+const base = ffi.getRawPointer(memory);
 let fd;
 let msgid = 0n;
 
@@ -41,25 +47,10 @@ function failure(code, message) {
   return Object.assign(new Error(message), { code });
 }
 
-function loadLibc(file) {
-  if (!['x64', 'arm64'].includes(process.arch) || !fs.existsSync(file))
-    throw failure('ENOSYS', 'this installation of Picket lacks the addon koffi.node for ' + process.arch);
-  const addon = { exports: {} };
-  process.dlopen(addon, file);
-  const library = addon.exports.load('libc.so.6');
-  return {
-    ioctl: library.func('int ioctl(int, unsigned long, uintptr_t)'),
-    poll: library.func('int poll(uintptr_t, unsigned long, int)'),
-    errno: addon.exports.errno,
-    base: addon.exports.address(memory),
-  };
-}
-
-function check(result) {
-  if (result >= 0) return true;
-  const errno = libc.errno();
-  if (errno === EINTR || errno === EAGAIN) return false;
-  throw Object.assign(failure(require('node:util').getSystemErrorName(-errno), ''), { errno: -errno });
+function ioctl(request, argument) {
+  if (libc.ioctl(fd, request, argument) >= 0) return;
+  const errno = -ffi.getInt32(ERRNO);
+  throw Object.assign(failure(require('node:util').getSystemErrorName(errno), ''), { errno });
 }
 
 function isIpmi({ rdev }) {
@@ -69,35 +60,35 @@ function isIpmi({ rdev }) {
 
 function send([netfn, command, ...data]) {
   memory.fill(0);
-  memory.writeBigUInt64LE(libc.base + 128n, 0);
+  memory.writeBigUInt64LE(base + 128n, 0);
   memory.writeUInt32LE(8, 8);
   memory.writeBigInt64LE(++msgid, 16);
   memory.set([netfn, command, data.length], 24);
-  memory.writeBigUInt64LE(libc.base + 256n, 32);
+  memory.writeBigUInt64LE(base + 256n, 32);
   memory.writeInt32LE(SYSTEM_INTERFACE, 128);
   memory.writeInt16LE(BMC_CHANNEL, 132);
   memory.set(data, 256);
-  if (!check(libc.ioctl(fd, SEND_COMMAND, libc.base))) throw failure('EAGAIN', 'the driver is busy');
+  ioctl(SEND_COMMAND, base);
 }
 
 function receive() {
   memory.writeInt32LE(fd, 192);
   memory.writeInt16LE(POLLIN, 196);
-  check(libc.poll(libc.base + 192n, 1, 100));
-  memory.writeBigUInt64LE(libc.base + 128n, 72);
+  if (libc.poll(base + 192n, 1n, 100) < 1) return undefined;
+  memory.writeBigUInt64LE(base + 128n, 72);
   memory.writeUInt32LE(64, 80);
   memory.writeUInt16LE(512, 98);
-  memory.writeBigUInt64LE(libc.base + 256n, 104);
-  if (!check(libc.ioctl(fd, RECEIVE_MSG_TRUNC, libc.base + 64n))) return undefined;
+  memory.writeBigUInt64LE(base + 256n, 104);
+  ioctl(RECEIVE_MSG_TRUNC, base + 64n);
   if (memory.readInt32LE(64) !== RESPONSE || memory.readBigInt64LE(88) !== msgid) return undefined;
   return Uint8Array.from(memory.subarray(256, 256 + memory.readUInt16LE(98)));
 }
 
-calls.exchange = (addon, device, request, within) => {
+calls.exchange = (device, request, within) => {
   if (fd === undefined) {
     const stats = fs.statSync(device);
     if (!stats.isCharacterDevice() || !isIpmi(stats)) throw failure('ENOTTY', 'it is not an IPMI device');
-    libc ??= loadLibc(addon);
+    if (!['x64', 'arm64'].includes(process.arch)) throw failure('ENOSYS', 'it is not supported on ' + process.arch);
     fd = fs.openSync(device, fs.constants.O_RDWR);
   }
   let response;
@@ -114,5 +105,5 @@ calls.exchange = (addon, device, request, within) => {
 /** One thread serves one device. It starts at the first request, and `started` then receives its kernel thread ID. */
 export function createIpmiThread(started: (thread: number) => void): IpmiThread {
   const { call } = createCallThread(CALLS, started);
-  return { exchange: (device, request, within) => call('exchange', koffiFile(), device, request, within) };
+  return { exchange: (device, request, within) => call('exchange', device, request, within) };
 }

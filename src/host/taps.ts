@@ -1,4 +1,5 @@
 /** Implements the Taps port. The devices are not persistent, so the kernel removes them when this process exits. */
+import { dlopen, getInt32 } from 'node:ffi';
 import * as fs from 'node:fs';
 import { getSystemErrorName } from 'node:util';
 import {
@@ -10,14 +11,8 @@ import {
   type Taps,
 } from '#src/base/ports.ts';
 import { USUAL_PATH } from '#src/base/usual-path.ts';
-import { koffiFile } from './installation.ts';
 
 type Ioctl = (fd: number, request: number, argument: Buffer) => void;
-
-interface Koffi {
-  load(library: string): { func(prototype: string): (...args: Parameters<Ioctl>) => number };
-  errno(): number;
-}
 
 const NET = '/sys/class/net';
 /** A bridge adopts the lowest address and the lowest MTU of its ports, so the port has the highest possible ones. */
@@ -86,14 +81,15 @@ function obstacleOf(bridge: string): string | undefined {
 }
 
 function loadIoctl(): Ioctl {
-  if (!['x64', 'arm64'].includes(process.arch) || !fs.existsSync(koffiFile()))
-    throw new Error(`this installation of Picket lacks the addon koffi.node for ${process.arch}`);
-  const addon = { exports: {} as Koffi };
-  process.dlopen(addon, koffiFile());
-  const call = addon.exports.load('libc.so.6').func('int ioctl(int, unsigned long, void *)');
-  return (...args) => {
-    if (call(...args) < 0)
-      throw new Error(`/dev/net/tun returned ${getSystemErrorName(-addon.exports.errno())}`);
+  if (!['x64', 'arm64'].includes(process.arch)) throw new Error(`it is not supported on ${process.arch}`);
+  const libc = dlopen(null, {
+    ioctl: { arguments: ['i32', 'u64', 'pointer'], return: 'i32' },
+    __errno_location: { return: 'pointer' },
+  }).functions;
+  const errno = libc.__errno_location();
+  return (fd, request, argument) => {
+    if (libc.ioctl(fd, BigInt(request), argument) < 0)
+      throw new Error(`/dev/net/tun returned ${getSystemErrorName(-getInt32(errno))}`);
   };
 }
 

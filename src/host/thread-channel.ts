@@ -9,7 +9,7 @@ export interface ThreadChannel {
 
 export function channelOf(port: MessagePort | Worker): ThreadChannel {
   return {
-    send: (message) => port.postMessage(message),
+    send: (message) => port.postMessage(message, []),
     receive: (listener) => port.on('message', listener),
   };
 }

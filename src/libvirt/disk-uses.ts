@@ -132,7 +132,7 @@ async function dataFileOf(
   const header = Buffer.from(hex, 'hex');
   if (!hex.startsWith(MAGIC_AND_VERSION) || header.length < 104) return undefined;
   if ((header.readUInt8(79) & DATA_FILE_BIT) === 0) return undefined;
-  for (let at = header.readUInt32BE(100); at + 8 <= header.length; ) {
+  for (let at = header.readUInt32BE(100); at + 8 <= header.length;) {
     const [type, length] = [header.readUInt32BE(at), header.readUInt32BE(at + 4)];
     if (type === 0 || at + 8 + length > header.length) break;
     // QEMU resolves a relative name from its working directory, which is the root directory under libvirt.

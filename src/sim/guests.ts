@@ -16,15 +16,7 @@ import type { Dice } from './random.ts';
  * `withdrawn` (monitor only): the kernel has withdrawn the file system, and only a host reset recovers it.
  */
 export type Manner =
-  | 'ok'
-  | 'fail'
-  | 'hang'
-  | 'slow'
-  | 'post-copy'
-  | 'no-cancel'
-  | 'torn'
-  | 'withdrawn'
-  | 'locked';
+  'ok' | 'fail' | 'hang' | 'slow' | 'post-copy' | 'no-cancel' | 'torn' | 'withdrawn' | 'locked';
 
 /** A host as a migration sees it. */
 export interface GuestHost {

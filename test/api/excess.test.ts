@@ -2,6 +2,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { BODY_LIMIT, MAX_PIECES } from '#src/api/body.ts';
 import { MAX_UNREAD_BYTES } from '#src/api/http-limits.ts';
@@ -129,7 +130,15 @@ test('only a few large requests are in progress, and small ones are still served
 test('a client that sends its body in tiny pieces is disconnected', async () => {
   const { socketPath, cluster, errors } = await serve();
   const head = 'POST /v1/lock HTTP/1.1\r\nhost: x\r\ntransfer-encoding: chunked\r\n\r\n';
-  await closed(send(socketPath, `${head}${'1\r\n \r\n'.repeat(MAX_PIECES)}2\r\n{}\r\n0\r\n\r\n`));
+  const socket = send(socketPath, head);
+  const ended = closed(socket);
+  // Node.js joins the chunks that arrive together.
+  for (let sent = 0; sent < 4 * MAX_PIECES && socket.writable; sent++) {
+    socket.write('1\r\n \r\n');
+    await setImmediate();
+  }
+  socket.write('2\r\n{}\r\n0\r\n\r\n');
+  await ended;
   expect([cluster.received, errors]).toEqual([[], []]);
 });
 

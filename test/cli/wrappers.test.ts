@@ -26,7 +26,7 @@ test('a missing Node.js is reported', async () => {
   const command = `cp "${BIN}/picket" "${directory}/bin/picket" && PATH=/nowhere /bin/sh "${directory}/bin/picket" status`;
   const { code, stderr } = await runCli('/bin/sh', ['-c', command]);
   expect(code).toBe(1);
-  expect(stderr).toContain('picket: needs Node.js 24 or later (found: none)');
+  expect(stderr).toContain('picket: needs Node.js 26.15 or later (found: none)');
 });
 
 test('a stack trace is shown only with PICKET_DEBUG=1', async () => {

@@ -27,7 +27,7 @@ async function installed(program: string, ...args: readonly string[]): Promise<s
   return stdout + stderr;
 }
 
-test('contains only the programs, their addon and their licenses', async () => {
+test('contains only the programs and their licenses', async () => {
   const names = await readdir(`${home}/dist`);
   expect(names.sort()).toEqual([
     ...[
@@ -41,7 +41,6 @@ test('contains only the programs, their addon and their licenses', async () => {
       'drbd-unfence-peer.mjs',
       'fence-demo.mjs',
       'fence_node.mjs',
-      'koffi.node',
       'network-thread.mjs',
     ],
     ...[
@@ -82,17 +81,14 @@ test('the bundled daemons form a cluster, start services and respond to the bund
   expect(await n2.ended).toBe(0);
 });
 
-/** The permissions of the locked mappings of Node.js, and whether the process runs with large pages. */
-async function protectionOf(pid: number): Promise<object> {
+/** The permissions of the locked mappings of Node.js. */
+async function lockedMappings(pid: number): Promise<readonly unknown[]> {
   const mappings = (await readFile(`/proc/${pid}/smaps`, 'utf8')).split(/^(?=[\da-f]+-)/m);
   const locked = mappings.filter((text) => text.includes(process.execPath) && /^VmFlags:.* lo /m.test(text));
-  return {
-    locked: [...new Set(locked.map((text) => text.split(' ')[1]))].sort(),
-    largePages: (await readFile(`/proc/${pid}/cmdline`, 'utf8')).includes('--use-largepages=silent'),
-  };
+  return [...new Set(locked.map((text) => text.split(' ')[1]))].sort();
 }
 
-test('the bundled daemon locks its code in memory if it may, and otherwise uses large pages', async () => {
+test('the bundled daemon locks its code in memory if it may, and otherwise runs without that', async () => {
   const limited = `${home}/limited-picketd`;
   const drop = process.getuid?.() === 0 ? 'setpriv --bounding-set -ipc_lock' : '';
   await writeFile(limited, `#!/bin/sh\nulimit -l 0\nexec ${drop} ${home}/bin/picketd "$@"\n`, {
@@ -100,17 +96,14 @@ test('the bundled daemon locks its code in memory if it may, and otherwise uses 
   });
   const cluster = await createCluster({ heartbeat: TOLERANT });
   const [n1, n2] = await cluster.startPair({ picketd: limited }, { picketd: `${home}/bin/picketd` });
-  const fallback = { locked: [], largePages: true };
-  expect(await protectionOf(n2.pid)).toEqual(fallback);
-  expect(await protectionOf(n1.pid)).toEqual(
-    (await mayLockMemory()) ? { locked: ['r--p', 'r-xp', 'rw-p'], largePages: false } : fallback,
-  );
+  expect(await lockedMappings(n2.pid)).toEqual([]);
+  if (await mayLockMemory()) expect(await lockedMappings(n1.pid)).toEqual(['r--p', 'r-xp', 'rw-p']);
 });
 
 async function mayLockMemory(): Promise<boolean> {
   const own = (name: string): Promise<string> => readFile(`/proc/self/${name}`, 'utf8');
   const limit = /^Max locked memory +(\S+)/m.exec(await own('limits'))?.[1];
-  if (limit === 'unlimited' || Number(limit) > 2 ** 27) return true;
+  if (limit === 'unlimited' || Number(limit) > 2 ** 28) return true;
   // CAP_IPC_LOCK is bit 14, and has no effect in a user namespace.
   const capabilities = Number.parseInt(/^CapEff:\s+\w+(\w{4})$/m.exec(await own('status'))?.[1] ?? '0', 16);
   return (capabilities & (1 << 14)) !== 0 && (await own('uid_map')).includes('4294967295');

@@ -5,7 +5,17 @@ import { packageSource } from '#test/vm/image/debian.ts';
 import type { Lab } from './lab.ts';
 import { must } from './run.ts';
 
-const PACKAGES = ['systemd', 'systemd-sysv', 'dbus', 'iproute2', 'iputils-ping', 'ipmitool', 'procps', 'rpm'];
+const PACKAGES = [
+  'systemd',
+  'systemd-sysv',
+  'dbus',
+  'iproute2',
+  'iputils-ping',
+  'ipmitool',
+  'procps',
+  'rpm',
+  'libatomic1',
+];
 const MINUTES = 60_000;
 
 /** Call this before the hosts boot. The first call takes minutes. */

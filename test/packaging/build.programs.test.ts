@@ -54,7 +54,6 @@ test('the tree contains the required files at the expected paths', () => {
       ...[
         'usr/lib/picket/bin/node',
         'usr/lib/picket/dist/picketd.mjs',
-        'usr/lib/picket/dist/koffi.node',
         'usr/lib/picket/packaging/libvirt/picket',
         'usr/lib/picket/packaging/selinux/picket.cil',
         'usr/lib/udev/rules.d/63-picket-guest-data.rules',
@@ -77,8 +76,7 @@ test('the tree contains the required files at the expected paths', () => {
     ]),
   );
   const copyright = readFileSync(`${tree}/usr/share/doc/picket/copyright`, 'utf8');
-  for (const text of ['Node.js is licensed for use', '--- koffi ', 'node-addon-api'])
-    expect(copyright).toContain(text);
+  for (const text of ['Node.js is licensed for use', '--- xstate ']) expect(copyright).toContain(text);
 });
 
 test('SHA256SUMS verifies every package', () => {
@@ -128,7 +126,7 @@ test.skipIf(missing)(
 );
 
 test(
-  'a package for another architecture contains its Node.js, and no native code of this machine',
+  'a package for another architecture contains its Node.js',
   async () => {
     const [arch, name] = process.arch === 'arm64' ? ['x64', 'amd64'] : ['arm64', 'arm64'];
     const [registry, cross] = [`${directory}/registry`, `${directory}/cross`];
@@ -140,7 +138,6 @@ test(
     layOutTree(cross, { ...RELEASE, arch }, `${tree}/usr/lib/picket/dist`);
     vi.unstubAllEnvs();
     expect(readFileSync(`${cross}/usr/lib/picket/bin/node`, 'utf8')).toBe(arch);
-    expect(filesOf(cross).filter((path) => path.endsWith('.node'))).toEqual([]);
     const [deb = '', ...others] = buildAll({
       ...RELEASE,
       arch,

@@ -1,4 +1,4 @@
-/** Provides the Node.js that a package contains. It requires no library that a distribution might lack. */
+/** Provides the Node.js that a package contains. */
 import { execFileSync } from 'node:child_process';
 import { constants, copyFileSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

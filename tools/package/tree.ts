@@ -72,8 +72,6 @@ export function layOutTree(tree: string, { version, epoch, arch = process.arch }
     for (const [path, text] of manualFiles(`${ROOT}/bin`, version))
       addFile(`${tree}/${path}`, text, 0o644, epoch);
   } else cpSync(dist, bundle, { recursive: true, filter: (path) => !path.endsWith('/.cache') });
-  // The bundle's only native code is optional, and `npm ci` has installed it for this machine.
-  if (arch !== process.arch) rmSync(`${bundle}/koffi.node`, { force: true });
   const license = copyRuntime(`${ROOT}/node_modules/node`, arch, `${tree}/${HOME}/bin/node`);
   mkdirSync(`${tree}/usr/bin`, { recursive: true });
   for (const name of programs()) symlinkSync(`../lib/picket/bin/${name}`, `${tree}/usr/bin/${name}`);

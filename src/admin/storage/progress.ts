@@ -40,7 +40,7 @@ export async function inChunks(
 ): Promise<void> {
   const meter = progressMeter(clock, report, end - start);
   let chunk = FIRST_CHUNK;
-  for (let offset = start; offset < end; ) {
+  for (let offset = start; offset < end;) {
     meter(end - offset);
     const [began, length] = [clock.now(), Math.min(chunk, end - offset)];
     await work(offset, length);

@@ -5,12 +5,7 @@
 
 /** `<vm>` attributes that some drivers do not support. */
 export type DriverAttribute =
-  | 'auto_converge'
-  | 'migrate_bandwidth'
-  | 'migrate_unsafe'
-  | 'on_shutdown'
-  | 'postcopy'
-  | 'snapshot';
+  'auto_converge' | 'migrate_bandwidth' | 'migrate_unsafe' | 'on_shutdown' | 'postcopy' | 'snapshot';
 
 export interface Driver {
   /** Returns the driver's URI on a remote host. */

@@ -124,7 +124,7 @@ async function queryRunState(guest: Guest): Promise<DomainKind | undefined> {
  * two queries agree and no job is found between them.
  */
 async function queryStableState(guest: Guest): Promise<Observation> {
-  for (let observation = await queryState(guest); ; ) {
+  for (let observation = await queryState(guest); ;) {
     if (observation.kind !== 'known' || kindOf(observation.domain) === 'running') return observation;
     const { domain } = observation;
     const answer = await guest.call(['domjobinfo', guest.name]);

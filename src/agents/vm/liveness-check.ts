@@ -23,8 +23,7 @@ export type LivenessCheck = Target & {
 
 /** `inconclusive` means that this host could not perform the check. */
 export type Attempt =
-  | { readonly kind: 'responded' }
-  | { readonly kind: 'silent' | 'inconclusive'; readonly why: string };
+  { readonly kind: 'responded' } | { readonly kind: 'silent' | 'inconclusive'; readonly why: string };
 
 interface SyntaxProblem {
   readonly problem: string;

@@ -57,13 +57,7 @@ export type CancelMigrationCommand = Fields<typeof cancelMigrationFields>;
 export const cancelMigrationFields = { service: serviceFields.service, who: serviceFields.who };
 
 export type RestrictVerb =
-  | 'standby'
-  | 'online'
-  | 'reboot'
-  | 'lock'
-  | 'unlock'
-  | 'maintenance-on'
-  | 'maintenance-off';
+  'standby' | 'online' | 'reboot' | 'lock' | 'unlock' | 'maintenance-on' | 'maintenance-off';
 
 export const excludeMigrations = optional(
   flag('Restart `timeout` after each migration, as with the default'),

@@ -190,7 +190,7 @@ async function startWebPage(directory: string, node: LocalNode, clock: Clock): P
   web.on('error', () => {}).unref();
   closeSync(log);
   const request = { right: 'command', length: VALID_MS, who: user() } as const;
-  for (const end = clock.now() + START_MS; web.exitCode === null && clock.now() < end; ) {
+  for (const end = clock.now() + START_MS; web.exitCode === null && clock.now() < end;) {
     const link = await askForLink(webPlaces(node.socket).socket, request);
     if (link !== undefined) return link.url;
     await pause(clock, POLL_MS);

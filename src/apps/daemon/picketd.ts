@@ -49,7 +49,7 @@ async function options(): Promise<DaemonOptions> {
 }
 
 const chosen = await options();
-lockCode();
+const isLocked = lockCode();
 const host = createHost({
   logLevel: chosen.logLevel,
   runDirectory: chosen.run,
@@ -58,6 +58,7 @@ const host = createHost({
   ...(chosen.bootIdFile === undefined ? {} : { bootIdFile: chosen.bootIdFile }),
   ...(chosen.watchdog === undefined ? {} : { watchdog: chosen.watchdog }),
 });
+if (!isLocked) host.log.info({}, 'cannot lock the code in memory without CAP_IPC_LOCK');
 let daemon: Daemon | undefined;
 /** Set while the daemon restarts, reboots the host, or leaves. */
 let busy = false;

@@ -88,7 +88,7 @@ function numbered(events: readonly ClusterEvent[]): readonly ClusterEvent[] {
 
 function* linesFromEnd(bytes: Uint8Array = new Uint8Array()): Generator<string> {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  for (let end = text.length; end > 0; ) {
+  for (let end = text.length; end > 0;) {
     const start = text.lastIndexOf('\n', end - 1) + 1;
     if (start < end) yield text.toString('utf8', start, end);
     end = start - 1;

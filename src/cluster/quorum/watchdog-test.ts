@@ -126,7 +126,7 @@ export function createWatchdogTest(deps: WatchdogTestDeps): WatchdogTest {
       const began = clock.now();
       const duration = limitOf(device) + LAG_MS;
       async function record(): Promise<void> {
-        for (let survived = 0; survived < duration; ) {
+        for (let survived = 0; survived < duration;) {
           await pause(clock, INTERVAL_MS);
           survived = Math.round(clock.now() - began);
           await write({ ...state, progress: { target: incarnation, identity, timeout, survived } });

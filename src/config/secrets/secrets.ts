@@ -28,7 +28,7 @@ export function maskComment(comment: string, secret: (attribute: string) => bool
 
 export function secretParts(text: string, secret: (attribute: string) => boolean): readonly Part[] {
   const parts = inAttributes(text, secret);
-  for (let start = text.indexOf(COMMENT); start >= 0; ) {
+  for (let start = text.indexOf(COMMENT); start >= 0;) {
     const from = start + COMMENT.length;
     const ending = text.indexOf(COMMENT_END, from);
     const end = ending < 0 ? text.length : ending;

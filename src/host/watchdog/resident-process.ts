@@ -3,7 +3,6 @@ import { closeSync, constants, fstatSync, openSync, readSync, writeSync } from '
 import { type Clock, type Commands, HostError, type ProcessId } from '#src/base/ports.ts';
 import { USUAL_PATH } from '#src/base/usual-path.ts';
 import { hostError } from '#src/host/host-error.ts';
-import { koffiFile } from '#src/host/installation.ts';
 import { requestRealTime } from '#src/host/real-time.ts';
 
 /** The exit code if another process holds the lock. */
@@ -12,15 +11,14 @@ const MLOCK_ONFAULT = 1;
 
 const PRELUDE = `
 const fs = require('node:fs');
-const [title, addon, ...args] = process.argv.slice(1);
+const [title, ...args] = process.argv.slice(1);
 process.title = title;
 try {
   fs.writeFileSync('/proc/self/oom_score_adj', '-1000');
 } catch {}
 try {
-  const koffi = { exports: {} };
-  process.dlopen(koffi, addon);
-  const mlock2 = koffi.exports.load('libc.so.6').func('int mlock2(uintptr_t, size_t, unsigned int)');
+  const signature = { arguments: ['pointer', 'u64', 'u32'], return: 'i32' };
+  const { mlock2 } = require('node:ffi').dlopen(null, { mlock2: signature }).functions;
   // V8 aborts if its heap is locked, so only the mapped files are, as in the daemon. The unit forbids swapping.
   for (const [, from, to] of fs.readFileSync('/proc/self/maps', 'latin1').matchAll(/^(\\w+)-(\\w+) r..p .* [/]/gm))
     mlock2(BigInt('0x' + from), BigInt('0x' + to) - BigInt('0x' + from), ${MLOCK_ONFAULT});
@@ -30,7 +28,13 @@ const sleep = (ms) => Atomics.wait(sleeper, 0, 0, ms);
 const now = () => Number(process.hrtime.bigint()) / 1e6;`;
 
 /** The process needs no compiler, and must not wait for helper threads, which have no real-time priority. */
-const NODE_OPTIONS = ['--max-opt=0', '--single-threaded', '--max-semi-space-size=1', '--disable-sigusr1'];
+const NODE_OPTIONS = [
+  '--max-opt=0',
+  '--single-threaded',
+  '--max-semi-space-size=1',
+  '--disable-sigusr1',
+  '--no-warnings',
+];
 
 export interface ResidentDeps {
   readonly commands: Pick<Commands, 'run' | 'launch' | 'alive' | 'signalGroup'>;
@@ -54,7 +58,7 @@ export function residentCommand({ title, code, args, lock }: Omit<Program, 'log'
   readonly env: { readonly PATH: string };
 } {
   const flock = ['--nonblock', '--no-fork', `--conflict-exit-code=${LOCKED}`, lock];
-  const node = [process.execPath, ...NODE_OPTIONS, '--eval', PRELUDE + code, title, koffiFile(), ...args];
+  const node = [process.execPath, ...NODE_OPTIONS, '--eval', PRELUDE + code, title, ...args];
   return { file: 'flock', args: [...flock, ...node], env: { PATH: USUAL_PATH } };
 }
 

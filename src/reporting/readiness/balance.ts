@@ -106,7 +106,7 @@ export function planBalance({ survey, migratable, obstacle }: BalanceInput): {
 
   const order = new Set<Unit>();
   // A refused move is reconsidered only in the next pass, because a ranking is expensive.
-  for (let hasMoved = true; hasMoved; ) {
+  for (let hasMoved = true; hasMoved;) {
     hasMoved = false;
     const open = new Map(
       units.flatMap((unit) => (unit.fixed === undefined ? [[unit, new Set(members)]] : [])),

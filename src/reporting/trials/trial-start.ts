@@ -17,8 +17,7 @@ import { CANCELED, CREATE_MS, launchStandIn } from './stand-in-launch.ts';
 
 /** `omitted` names the parts of the definition that neither the trial nor a direct check covers. */
 export type TrialVerdict =
-  | { readonly kind: 'proven'; readonly omitted: readonly string[]; readonly recheck?: Recheck }
-  | TrialFailure;
+  { readonly kind: 'proven'; readonly omitted: readonly string[]; readonly recheck?: Recheck } | TrialFailure;
 
 /** The results of one batch of trials, by stand-in. Guests with the same virtual hardware then share one trial. */
 export type TrialCache = Map<string, TrialFailure | undefined>;

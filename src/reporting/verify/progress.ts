@@ -32,8 +32,7 @@ export interface Slice extends BlockRange {
 }
 
 export type SliceResult =
-  | { readonly ranges: readonly BlockRange[]; readonly ending?: string }
-  | { readonly failure: string };
+  { readonly ranges: readonly BlockRange[]; readonly ending?: string } | { readonly failure: string };
 
 const SLICE = 2 ** 30;
 const RETRY_MS: Millis = 10 * 60_000;

@@ -6,15 +6,7 @@ import { setup, transition } from 'xstate';
 import type { LocalState } from '#src/resources/service-entry.ts';
 
 export type LocalPhase =
-  | 'unknown'
-  | 'stopped'
-  | 'starting'
-  | 'running'
-  | 'leaving'
-  | 'awaited'
-  | 'broken'
-  | 'stopping'
-  | 'stuck';
+  'unknown' | 'stopped' | 'starting' | 'running' | 'leaving' | 'awaited' | 'broken' | 'stopping' | 'stuck';
 
 export interface LocalStep {
   readonly type:

@@ -7,7 +7,7 @@ import type { ServiceConfig } from '#src/config/model.ts';
  */
 export function shutdownOrder(services: readonly ServiceConfig[]): readonly (readonly string[])[] {
   const groups: (readonly string[])[] = [];
-  for (let left = services; left.length > 0; ) {
+  for (let left = services; left.length > 0;) {
     const needed = new Set(left.flatMap(({ depend }) => depend));
     const free = left.filter(({ id, instanceOf = id }) => !needed.has(id) && !needed.has(instanceOf));
     const single = free.filter(({ instanceOf }) => instanceOf === undefined);

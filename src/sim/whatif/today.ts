@@ -109,7 +109,7 @@ export async function awaited<T>({ world }: SimulatedCluster, promise: Promise<T
     (answer) => void answers.push(answer),
     () => {},
   );
-  for (let end = world.now + COMMAND_MS; answers.length === 0 && world.now < end; )
+  for (let end = world.now + COMMAND_MS; answers.length === 0 && world.now < end;)
     await world.run(POLL_MS / 10);
   return answers[0];
 }

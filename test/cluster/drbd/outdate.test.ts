@@ -74,7 +74,7 @@ const STEPS: Readonly<Record<string, (world: World) => boolean>> = {
 async function cutUntil(world: World, isReached: (world: World) => boolean): Promise<void> {
   world.apply(CUT);
   await world.run(2_400);
-  for (const end = world.now + 10_000; !isReached(world) && world.now < end; ) await world.run(2);
+  for (const end = world.now + 10_000; !isReached(world) && world.now < end;) await world.run(2);
   expect(isReached(world)).toBe(true);
 }
 

@@ -53,7 +53,7 @@ test.each([1, 2])('node %i also hands over in a view that forms while it leaves'
 async function recordDeparture({ world }: Pair, node: number): Promise<void> {
   world.apply({ kind: 'leave', node });
   const hasLeft = (): boolean => world.events.some(({ text }) => text.startsWith('node.left'));
-  for (const end = world.now + 60_000; !hasLeft() && world.now < end; ) await world.run(10);
+  for (const end = world.now + 60_000; !hasLeft() && world.now < end;) await world.run(10);
   expect(hasLeft()).toBe(true);
 }
 

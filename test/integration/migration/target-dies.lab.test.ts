@@ -21,7 +21,7 @@ test('the target dies at three moments of a migration: the guest stays and is no
   // Migration times vary, so the guest may already have arrived. It then dies with the target.
   let arrived = 0;
   const parts = [0.1, 0.3, 0.5];
-  for (let stayed = 0; stayed < parts.length; ) {
+  for (let stayed = 0; stayed < parts.length;) {
     const before = await departures(hosts);
     await hosts.lab.setBootDelay('n2', 'never');
     const moved = migrate(await hosts.control('n1'), 'n2');

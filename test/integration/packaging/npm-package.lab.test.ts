@@ -47,8 +47,8 @@ const readManifest = async (path: string): Promise<Manifest> =>
 /** Omits the dependencies that the bundle does not need, to avoid unpacking half a gigabyte while other tests run. */
 async function slim(path: string): Promise<void> {
   const manifest = await readManifest(path);
-  const { esbuild, koffi, preact } = manifest.devDependencies;
-  await writeFile(path, JSON.stringify({ ...manifest, devDependencies: { esbuild, koffi, preact } }));
+  const { esbuild, preact } = manifest.devDependencies;
+  await writeFile(path, JSON.stringify({ ...manifest, devDependencies: { esbuild, preact } }));
 }
 
 /** Runs npm as from a shell, without the settings that `npm test` passes down. */
@@ -119,7 +119,7 @@ test('a local installation from a file includes Node.js and runs the demo', asyn
   expect((JSON.parse(stdout.trimEnd().split('\n').at(-1) ?? '') as DemoOutcome).ok).toBe(true);
 });
 
-test("an offline global installation from a file uses the host's Node.js 24", async () => {
+test("an offline global installation from a file uses the host's Node.js 26", async () => {
   const prefix = join(directory, 'host');
   await install(
     directory,

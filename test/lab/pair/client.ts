@@ -12,8 +12,7 @@ export interface Acknowledgment {
 }
 
 export type ClientMessage =
-  | { readonly acknowledged: Acknowledgment }
-  | { readonly stored: readonly string[] };
+  { readonly acknowledged: Acknowledgment } | { readonly stored: readonly string[] };
 
 export interface Client {
   /** Oldest first. */

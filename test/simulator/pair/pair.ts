@@ -67,7 +67,7 @@ export function createPair(
   world.drbd.shortenPingInterval();
 
   async function run(ms: Millis): Promise<void> {
-    for (const end = world.now + ms; world.now < end; ) {
+    for (const end = world.now + ms; world.now < end;) {
       await world.run(SAMPLE_MS);
       client?.sample();
     }

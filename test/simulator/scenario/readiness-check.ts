@@ -98,7 +98,7 @@ async function crashAndCompare(
 
   world.apply({ kind: 'power-off', node: victim.id });
   await world.run(FAILOVER_MS);
-  for (const end = world.now + LATE_MS; omitted().length > 0 && world.now < end; ) await world.run(1_000);
+  for (const end = world.now + LATE_MS; omitted().length > 0 && world.now < end;) await world.run(1_000);
 
   // The simulated hosts survive an overcommit, but a real one would kill a guest.
   const overcommitted = hosts.find(

@@ -15,7 +15,7 @@ export const HOST_PACKAGES: readonly string[] = [
 export const NODE_PACKAGES: readonly string[] = [
   ...['systemd', 'systemd-sysv', 'udev', 'kmod', 'iproute2', 'iputils-ping', 'procps', 'psmisc'],
   ...['openssh-server', 'e2fsprogs', 'util-linux', 'drbd-utils', 'mdadm'],
-  ...['resource-agents', 'ipmitool', 'python3-minimal'],
+  ...['resource-agents', 'ipmitool', 'python3-minimal', 'libatomic1'],
   // Since Debian 13, fence-agents pulls in every agent and the libraries of several clouds.
   SUITE === 'bookworm' ? 'fence-agents' : 'fence-agents-ipmilan',
   ...['libvirt-daemon-system', 'libvirt-clients', 'qemu-system-x86', 'systemd-container'],

@@ -11,6 +11,8 @@ const SUITE = 'trixie';
 const FROM_INSTALLER = [KERNEL_PACKAGE, 'openssh-server', 'dbus', 'libpam-systemd'];
 /** Picket does not require these, but many servers have them. */
 const COMMON = ['mdadm', 'needrestart', 'firewalld'];
+/** apt would download these with Picket's package, but the hosts have no mirror. */
+const DEPENDENCIES = ['libatomic1'];
 /** These recommendations would add a desktop's libraries and a mail server. */
 const OMITTED = 'qemu-system-gui virt-viewer qemu-system-modules-* qemu-block-extra exim4* default-mta';
 
@@ -38,7 +40,7 @@ export async function obtainStockDebian(report: (line: string) => void): Promise
     ],
     ...['man', 'locale'].map((name) => `--dpkgopt=path-exclude=/usr/share/${name}/*`),
     ...[`--setup-hook=${SETUP}`, `--customize-hook=${DOWNLOAD}`],
-    `--include=${[...FROM_INSTALLER, ...documented, ...COMMON].join(',')}`,
+    `--include=${[...FROM_INSTALLER, ...documented, ...COMMON, ...DEPENDENCIES].join(',')}`,
     SUITE,
   ];
   const directory = await cached('stock-debian', options, async (work) => {

@@ -37,7 +37,7 @@ export async function openChain(backup: BackupSummary): Promise<Chain> {
   for (const disk of backup.manifest.disks) await withDisk(backup, disk, async () => {});
   const chain = [backup];
   try {
-    for (let child = backup; child.manifest.parent !== undefined; ) {
+    for (let child = backup; child.manifest.parent !== undefined;) {
       const parent = await parentOf(child.source, child.manifest.parent);
       // This also prevents a cycle.
       if (parent.manifest.time >= child.manifest.time)

@@ -49,7 +49,7 @@ export async function copyChanges(
 }
 
 async function* dirtyRanges({ size, extents }: NbdClient): AsyncGenerator<Range> {
-  for (let offset = 0; offset < size; )
+  for (let offset = 0; offset < size;)
     for (const { length, isDirty } of await extents(offset, Math.min(WINDOW, size - offset))) {
       const end = Math.min(offset + length, size);
       if (end % CLUSTER !== 0 && end !== size) fail('the bitmap does not consist of whole clusters');

@@ -77,7 +77,7 @@ function receiver(stream: Duplex): Receive {
   let rest: Buffer = Buffer.alloc(0);
   return async (length) => {
     if (length > buffer.length) invalid();
-    for (let filled = 0; filled < length; ) {
+    for (let filled = 0; filled < length;) {
       if (rest.length === 0)
         rest = (await pieces.next()).value ?? fail('the NBD server closed the connection');
       const copied = rest.copy(buffer, filled, 0, length - filled);

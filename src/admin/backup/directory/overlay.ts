@@ -118,6 +118,6 @@ function headerOf(virtualSize: number, backing: string, l1: Table, refcounts: Ta
 
 /** A write to an almost full file system is partial, and only the next one fails. */
 async function writeAt(file: FileHandle, data: Buffer, position: number): Promise<void> {
-  for (let done = 0; done < data.length; )
+  for (let done = 0; done < data.length;)
     done += (await file.write(data, done, data.length - done, position + done)).bytesWritten;
 }

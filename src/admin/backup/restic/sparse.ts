@@ -37,7 +37,7 @@ export async function writeSparse(file: FileHandle, input: AsyncIterable<Buffer>
   }
 
   for await (const chunk of input)
-    for (let taken = 0; taken < chunk.length; ) {
+    for (let taken = 0; taken < chunk.length;) {
       const length = chunk.copy(buffer, filled, taken);
       taken += length;
       filled += length;

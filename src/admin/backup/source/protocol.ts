@@ -33,8 +33,7 @@ export interface TrackingRequest {
 
 /** `started` means that later changes are recorded. `continued` means that each disk also has a `changesExport`. */
 export type Tracking =
-  | { readonly state: 'continued' }
-  | { readonly state: 'started' | 'off'; readonly reason: string };
+  { readonly state: 'continued' } | { readonly state: 'started' | 'off'; readonly reason: string };
 
 export const CHANGES_BITMAP = 'picket-changes';
 
@@ -68,8 +67,7 @@ export interface Export {
 
 /** `finish` ends the export. The data that was read is valid only if the reply is `finished`. */
 export type Request =
-  | { readonly type: 'export'; readonly request: ExportRequest }
-  | { readonly type: 'finish' };
+  { readonly type: 'export'; readonly request: ExportRequest } | { readonly type: 'finish' };
 
 /** `failed` can arrive at any time. The helper sends it, like `finished`, after it has released the guest. */
 export type Reply =

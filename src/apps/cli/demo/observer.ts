@@ -32,7 +32,7 @@ export function observe(clock: Clock): Observer {
   const follow = async (node: LocalNode): Promise<void> => {
     const began = clock.wall();
     const client = createControlClient(node.socket);
-    for (let connected = false; !connected && !ending.signal.aborted; ) {
+    for (let connected = false; !connected && !ending.signal.aborted;) {
       const options = {
         after: 0,
         signal: ending.signal,

@@ -49,7 +49,7 @@ export function processesOf(directory: string): readonly number[] {
     .map(readRow)
     .filter((row) => row !== undefined);
   const found = new Set(rows.filter((row) => marked(row.pid, directory)).map((row) => row.pid));
-  for (let before = -1; before !== found.size; ) {
+  for (let before = -1; before !== found.size;) {
     before = found.size;
     const members = rows.filter((row) => found.has(row.pid));
     // Only groups and sessions led by a member are included, because a shell may share ours with unrelated processes.
@@ -68,7 +68,7 @@ export function processesOf(directory: string): readonly number[] {
  */
 export async function cutPower(directory: string, clock: Clock, deadline = 5_000): Promise<void> {
   const end = clock.now() + deadline;
-  for (let clean = 0; clean < 2; ) {
+  for (let clean = 0; clean < 2;) {
     const left = processesOf(directory);
     clean = left.length === 0 ? clean + 1 : 0;
     for (const pid of left) {

@@ -79,7 +79,7 @@ async function readText(file: string): Promise<string> {
 
 /** First merges any change that was stored during the edit, which the draft would otherwise revert. */
 async function applyDraft(session: Session, draft: Draft): Promise<Applied> {
-  for (let stored = await editable(session); ; ) {
+  for (let stored = await editable(session); ;) {
     const base = await draft.base();
     if (base !== stored.definition) {
       const { text, hasConflicts } = await mergeTexts(await draft.text(), base, stored.definition);

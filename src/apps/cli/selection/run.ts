@@ -74,7 +74,7 @@ async function doneWithOthers(
   before: ServiceStatus,
   timeout: Millis,
 ): Promise<CommandResult | undefined> {
-  for (const end = clock.now() + timeout; ; ) {
+  for (const end = clock.now() + timeout; ;) {
     const { services } = await client.status();
     const { state = '', owner = null, since } = services.find(({ id }) => id === service) ?? {};
     const hasMoved = owner !== null && owner !== before.owner && (node ?? owner) === owner;

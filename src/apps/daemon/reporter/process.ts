@@ -149,11 +149,9 @@ export function startProcess(
     return TICK_MS;
   }
 
-  // Large pages would make a private copy of Node.js.
-  const options = process.execArgv.filter((option) => !option.startsWith('--use-largepages'));
   const { NOTIFY_SOCKET: _, ...env } = process.env as Record<string, string>;
   const args = [
-    ...options,
+    ...process.execArgv,
     `--max-old-space-size=${HEAP_LIMIT_MIB}`,
     `--eval=${LOADER}`,
     programFile('daemon/picket-reporter'),

@@ -24,8 +24,7 @@ import { planOfDrain, planOfMoves } from './plans.ts';
 
 /** A `move` has been resolved to a migration or a relocation, and a rebalance has the plan that it will execute. */
 export type ResolvedOrder =
-  | Exclude<Order, { kind: 'move' | 'rebalance' }>
-  | { readonly kind: 'rebalance'; readonly plan: MovePlan };
+  Exclude<Order, { kind: 'move' | 'rebalance' }> | { readonly kind: 'rebalance'; readonly plan: MovePlan };
 
 const PAGE_ENDS = 'This page loses its connection while';
 

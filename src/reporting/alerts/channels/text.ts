@@ -39,7 +39,7 @@ export function isPlainHeader(text: string): boolean {
 /** Encodes the text according to RFC 2047. A reader ignores the whitespace between the words. */
 export function encodedWords(text: string): readonly string[] {
   const words: string[] = [];
-  for (let rest = text; rest !== ''; ) {
+  for (let rest = text; rest !== '';) {
     const piece = prefix(rest, BYTES_PER_WORD);
     words.push(`=?UTF-8?B?${Buffer.from(piece).toString('base64')}?=`);
     rest = rest.slice(piece.length);

@@ -170,7 +170,7 @@ export async function readRepository(ask: Ask): Promise<readonly Sensor[] | unde
   await reserve();
   const sensors: Sensor[] = [];
   const seen = new Set<number>();
-  for (let id = 0; id !== LAST_RECORD && !seen.has(id) && seen.size < MAX_RECORDS; ) {
+  for (let id = 0; id !== LAST_RECORD && !seen.has(id) && seen.size < MAX_RECORDS;) {
     seen.add(id);
     const first = await piece(id, 0, HEADER);
     const record = first && (await complete(id, first.subarray(2)));

@@ -148,7 +148,7 @@ async function inject(
         if (services.length === 1 || host.id === node) crash(cluster, service, resource, host);
     timeout += Math.max(0, ...resource.actions.map(({ interval = 0 }) => interval));
   }
-  for (const end = world.now + timeout; world.now < end && activityOf(cluster) === initial; )
+  for (const end = world.now + timeout; world.now < end && activityOf(cluster) === initial;)
     await world.run(POLL);
 }
 
@@ -180,7 +180,7 @@ function activityOf({ world: { services }, heard }: SimulatedCluster): number {
 async function settle(cluster: SimulatedCluster, calm: Millis): Promise<void> {
   const { world } = cluster;
   const began = world.now;
-  for (let changed = began; world.now - changed < calm; ) {
+  for (let changed = began; world.now - changed < calm;) {
     if (world.now - began > LIMIT) throw new Error('Picket has not settled');
     const earlier = activityOf(cluster);
     await world.run(POLL);
