@@ -87,8 +87,7 @@ export function createOcfAgent(root: string = OCF_ROOT): Agent {
     timingOf: async (operation) => {
       const located = locate(root, operation);
       if (typeof located === 'string') return TIMING;
-      const timing = timings.get(located.path) ?? readTiming(root, operation);
-      timings.set(located.path, timing);
+      const timing = timings.getOrInsertComputed(located.path, () => readTiming(root, operation));
       const known = await timing;
       // A failure is not cached, because the agent may have hung or may still be being installed.
       if (known === undefined) timings.delete(located.path);

@@ -66,8 +66,6 @@ function shared<Asked, Answer>(ask: (query: Asked) => Promise<Answer>): typeof a
   }
   return (query) => {
     const key = JSON.stringify(query);
-    const answer = next.get(key) ?? begin(query, key);
-    next.set(key, answer);
-    return answer;
+    return next.getOrInsertComputed(key, () => begin(query, key));
   };
 }

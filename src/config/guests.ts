@@ -18,9 +18,7 @@ export interface KeptGuest {
 const known = new WeakMap<ClusterConfig['services'], ReadonlyMap<string, KeptGuest>>();
 
 export function guestsOf({ services }: Pick<ClusterConfig, 'services'>): ReadonlyMap<string, KeptGuest> {
-  const guests = known.get(services) ?? findGuests(services);
-  known.set(services, guests);
-  return guests;
+  return known.getOrInsertComputed(services, findGuests);
 }
 
 export function serviceOfGuest(

@@ -6,8 +6,6 @@ export function memoizedVirsh(virsh: Virsh): Virsh {
   const answers = new Map<string, Promise<Answer>>();
   return (args, input) => {
     const key = JSON.stringify([args, input]);
-    const answer = answers.get(key) ?? virsh(args, input);
-    answers.set(key, answer);
-    return answer;
+    return answers.getOrInsertComputed(key, () => virsh(args, input));
   };
 }

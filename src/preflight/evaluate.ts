@@ -86,9 +86,7 @@ export async function evaluate(
   const outcomes = new Map<string, Promise<CommandOutcome>>();
   const runOnce: Commands['run'] = (command) => {
     const key = JSON.stringify([command.file, command.args]);
-    const outcome = outcomes.get(key) ?? commands.run(command);
-    outcomes.set(key, outcome);
-    return outcome;
+    return outcomes.getOrInsertComputed(key, () => commands.run(command));
   };
   const all = [...configured, ...(await requirementsOfUnits({ commands: { run: runOnce } }, configured))];
   const start = async (check: (typeof checks)[number]): Promise<readonly HostFinding[]> => {

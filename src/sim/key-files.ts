@@ -22,9 +22,7 @@ export function createKeyFiles(cluster: string): (node: number, file: KeyFile) =
     const name = file === 'other-cluster' ? `not-${cluster}` : cluster;
     const secret = file === 'own' ? OWN_SECRET + node : SECRET;
     const key = `${name} ${secret}`;
-    const keys = known.get(key) ?? deriveKeys(name, [{ id: 1, secret: new Uint8Array(32).fill(secret) }]);
-    known.set(key, keys);
-    return keys;
+    return known.getOrInsertComputed(key, () => deriveKeys(name, [{ id: 1, secret: new Uint8Array(32).fill(secret) }]));
   };
 }
 

@@ -92,11 +92,7 @@ export function createLockWorld({ timeline, dice, nodes, report, excused, begins
   /** Nodes that withdrew or died with the file system mounted, and whose journals have not been replayed. */
   const journals = new Map<string, Set<number>>();
   const kernelOf = (node: number): Kernel => kernels.get(node) as Kernel;
-  const dirty = (name: string): Set<number> => {
-    const found = journals.get(name) ?? new Set();
-    journals.set(name, found);
-    return found;
-  };
+  const dirty = (name: string): Set<number> => journals.getOrInsertComputed(name, () => new Set());
 
   function emit(node: number, lockspace: string, joins: boolean, withdrawn?: true): void {
     const { events, listeners } = kernelOf(node);

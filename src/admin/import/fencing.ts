@@ -216,8 +216,7 @@ function convertController(
 ): void {
   const { ipaddr = '', ipport = '' } = device.attributes;
   const key = `${ipaddr} ${ipport}`;
-  const owner = draft.controllers.get(key) ?? node;
-  draft.controllers.set(key, owner);
+  const owner = draft.controllers.getOrInsert(key, node);
   if (owner === node) addMethod(draft, node, plugin, addDevice(draft, plugin, device, node, place));
   else
     draft.findings.problem(

@@ -135,8 +135,7 @@ export function createConfigFile(deps: ConfigFileDeps): ConfigFile {
 const meanings = new WeakMap<Configuration['config'], string>();
 
 export function nameFor({ config, digest }: Configuration): ConfigName {
-  const meaning = meanings.get(config) ?? checksum(JSON.stringify(config));
-  meanings.set(config, meaning);
+  const meaning = meanings.getOrInsertComputed(config, () => checksum(JSON.stringify(config)));
   return { version: config.version, digest, meaning };
 }
 

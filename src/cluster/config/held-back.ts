@@ -18,8 +18,7 @@ function holdersIn(changing: readonly ChangingService[]): Holders {
 
 /** Names a service that still holds one of this service's resources, if there is one. */
 export function heldBy(service: ServiceConfig, changing: readonly ChangingService[]): string | undefined {
-  const holders = indexes.get(changing) ?? holdersIn(changing);
-  indexes.set(changing, holders);
+  const holders = indexes.getOrInsertComputed(changing, holdersIn);
   if (holders.size === 0) return undefined;
   const found = startOrder(service)
     .flatMap(({ id }) => holders.get(id) ?? [])

@@ -83,9 +83,7 @@ export function createStorageWatch(deps: StorageWatchDeps): StorageWatch {
   const loop = createLoop(clock, round);
 
   function historyOf({ key }: Storage): History {
-    const history = histories.get(key) ?? { readAt: -Infinity, inconclusive: 0 };
-    histories.set(key, history);
-    return history;
+    return histories.getOrInsertComputed(key, () => ({ readAt: -Infinity, inconclusive: 0 }));
   }
 
   const isAlive = (process: ProcessId | undefined): boolean =>

@@ -189,11 +189,7 @@ export function createUseData(deps: UseDataDeps): UseData {
   /** A fence device is slow and allows few sessions, so all resources share one reading. */
   function oncePerNode(): WhyOff {
     const readings = new Map<NodeId, ReturnType<WhyOff>>();
-    return (node) => {
-      const reading = readings.get(node.id) ?? whyOff(node);
-      readings.set(node.id, reading);
-      return reading;
-    };
+    return (node) => readings.getOrInsertComputed(node.id, () => whyOff(node));
   }
 
   return {

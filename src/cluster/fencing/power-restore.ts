@@ -48,8 +48,7 @@ export function createPowerRestorer(deps: RestoringDeps): PowerRestorer {
   let hasEnded = false;
 
   function limits(node: NodeId): ReturnType<PowerRestorer['limits']> {
-    const stop = stops.get(node) ?? new AbortController();
-    stops.set(node, stop);
+    const stop = stops.getOrInsertComputed(node, () => new AbortController());
     const isHeard = (): boolean =>
       deps.silentFor(node) < deps.clock.now() - (running.get(node)?.since ?? Infinity);
     return { stop: stop.signal, isOver: () => hasEnded || stop.signal.aborted || isHeard() };

@@ -70,9 +70,7 @@ export function createLibvirtFiles(
     },
     async digest(guest) {
       await checking;
-      const digest = digests.get(guest) ?? read(guest);
-      digests.set(guest, digest);
-      return digest;
+      return digests.getOrInsertComputed(guest, read);
     },
     stop() {
       isStopped = true;

@@ -55,9 +55,7 @@ export function createLinkWatch(deps: NodeContext): LinkWatch {
   }
 
   function upOf(peer: NodeId): Map<string, Debounced<boolean>> {
-    const known = up.get(peer) ?? new Map<string, Debounced<boolean>>();
-    up.set(peer, known);
-    return known;
+    return up.getOrInsertComputed(peer, () => new Map<string, Debounced<boolean>>());
   }
 
   function conditionOf({ link, text, trouble }: LinkFault): Condition {

@@ -68,7 +68,7 @@ export function createUplinkWatch(
     const found = new Map<string, string[]>();
     if (deps.config().onNetworkLoss === 'ignore') return found;
     for (const { service, interfaces } of guests.known())
-      for (const { network } of interfaces) found.set(network, [...(found.get(network) ?? []), service]);
+      for (const { network } of interfaces) found.getOrInsert(network, []).push(service);
     return found;
   }
 

@@ -51,8 +51,7 @@ const indexes = new WeakMap<ConfigRecord, ReadonlyMap<string, ChangingService>>(
 
 export function pendingChange(record: ConfigRecord | undefined, id: string): ChangingService | undefined {
   if (record === undefined) return undefined;
-  const index = indexes.get(record) ?? new Map(record.changing.map((change) => [change.service, change]));
-  indexes.set(record, index);
+  const index = indexes.getOrInsertComputed(record, () => new Map(record.changing.map((change) => [change.service, change])));
   return index.get(id);
 }
 

@@ -100,9 +100,7 @@ export function createLockspaceManager(parts: LockspaceManagerDeps): LockspaceMa
 
   function isNeeded(): boolean {
     const { services } = config();
-    const is = needs.get(services) ?? services.some((service) => startOrder(service).some(hasLockspace));
-    needs.set(services, is);
-    return is;
+    return needs.getOrInsertComputed(services, () => services.some((service) => startOrder(service).some(hasLockspace)));
   }
 
   function hasLockspace({ type, attributes }: ResourceConfig): boolean {

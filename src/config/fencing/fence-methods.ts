@@ -189,8 +189,7 @@ function refuseSharedController(
   { controllers, problems }: FenceContext,
 ): void {
   const key = JSON.stringify([agent, ...Object.entries(attributes).sort(([a], [b]) => (a < b ? -1 : 1))]);
-  const owner = controllers.get(key) ?? node;
-  controllers.set(key, owner);
+  const owner = controllers.getOrInsert(key, node);
   if (owner === node) return;
   const message = `node "${node}" is fenced by the same BMC as node "${owner}"`;
   problems.error(element, message, 'give each node its own BMC, or the wrong node will be powered off');

@@ -33,9 +33,7 @@ export function primaryOf(type: string, agent: Agent | undefined): string {
 /** The rule for a resource's definition, under `<resources>` or inside a service. */
 export function resourceRule(type: string, agent: Agent | undefined): ElementRule {
   if (agent?.type !== type) return makeRule(type, agent);
-  const rule = ruleCache.get(agent) ?? makeRule(type, agent);
-  ruleCache.set(agent, rule);
-  return rule;
+  return ruleCache.getOrInsertComputed(agent, () => makeRule(type, agent));
 }
 
 /** Cached, because a long file has thousands of resources of only a few types. */

@@ -11,9 +11,7 @@ const startOrders = new WeakMap<ServiceConfig['resources'], readonly ResourceCon
  * its next sibling. Siblings are ordered by type (levels.ts), and by file order within a type.
  */
 export function startOrder({ resources }: ServiceConfig): readonly ResourceConfig[] {
-  const order = startOrders.get(resources) ?? startAll(resources, 'service');
-  startOrders.set(resources, order);
-  return order;
+  return startOrders.getOrInsertComputed(resources, () => startAll(resources, 'service'));
 }
 
 /**

@@ -27,8 +27,7 @@ export function readResourceDefaults(
       problems.structural(child, `unknown resource type <${child.name}>`, hint);
       continue;
     }
-    const values = defaults.get(type) ?? new Map<string, XmlAttribute>();
-    defaults.set(type, values);
+    const values = defaults.getOrInsertComputed(type, () => new Map<string, XmlAttribute>());
     for (const attribute of child.attributes.values()) {
       if (isGood(attribute, child, allowed, problems)) values.set(attribute.name, attribute);
     }

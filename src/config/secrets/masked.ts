@@ -174,11 +174,7 @@ function finder(
 
 function memoized(work: (tag: StartTag) => string): (tag: StartTag) => string {
   const known = new Map<StartTag, string>();
-  return (tag) => {
-    const found = known.get(tag) ?? work(tag);
-    known.set(tag, found);
-    return found;
-  };
+  return (tag) => known.getOrInsertComputed(tag, work);
 }
 
 /** The visible attributes of an element, excluding its name. */

@@ -15,8 +15,7 @@ export function redactingAgents(agents: AgentRegistry, all: Pick<Redactor, 'reda
   const secret = secretAttributes(agents);
   const own = new WeakMap<object, Redactor>();
   const cleaner = ({ resource: { attributes } }: Operation): Clean => {
-    const redactor = own.get(attributes) ?? createRedactor(secretsAmong(attributes, secret));
-    own.set(attributes, redactor);
+    const redactor = own.getOrInsertComputed(attributes, () => createRedactor(secretsAmong(attributes, secret)));
     return (text) => oneLine(all.redact(redactor.redact(text)));
   };
   const discreet = new Map<Agent, Agent>();
@@ -25,9 +24,7 @@ export function redactingAgents(agents: AgentRegistry, all: Pick<Redactor, 'reda
     find(type) {
       const agent = agents.find(type);
       if (agent === undefined) return undefined;
-      const known = discreet.get(agent) ?? withCleanText(agent, cleaner);
-      discreet.set(agent, known);
-      return known;
+      return discreet.getOrInsertComputed(agent, () => withCleanText(agent, cleaner));
     },
   };
 }

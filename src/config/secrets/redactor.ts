@@ -47,8 +47,7 @@ export function createRedactor(secrets: readonly string[] = []): Redactor {
       for (const secret of more.flatMap(formsOf)) {
         if (secret.length < SHORTEST || COMMON.has(secret.toLowerCase())) continue;
         const start = secret.slice(0, SHORTEST);
-        const alike = known.get(start) ?? { lengths: [], secrets: new Set() };
-        known.set(start, alike);
+        const alike = known.getOrInsertComputed(start, () => ({ lengths: [], secrets: new Set() }));
         alike.secrets.add(secret);
         if (alike.lengths.includes(secret.length)) continue;
         alike.lengths.push(secret.length);

@@ -66,11 +66,7 @@ export function secretAttributes(
   );
   // A long file has the same few names thousands of times.
   const cache = new Map<string, boolean>();
-  return (name) => {
-    const isSecret = cache.get(name) ?? (named.has(name) || isSecretName(name));
-    cache.set(name, isSecret);
-    return isSecret;
-  };
+  return (name) => cache.getOrInsertComputed(name, () => (named.has(name) || isSecretName(name)));
 }
 
 function inAttributes(text: string, secret: (attribute: string) => boolean): Part[] {

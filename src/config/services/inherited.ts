@@ -14,8 +14,7 @@ export interface Inherited {
 const cache = new WeakMap<readonly ServiceConfig[], ReadonlyMap<string, Inherited>>();
 
 export function withInherited(services: readonly ServiceConfig[], service: ServiceConfig): Inherited {
-  const all = cache.get(services) ?? inheritAll(services);
-  cache.set(services, all);
+  const all = cache.getOrInsertComputed(services, inheritAll);
   return all.get(service.id) ?? { needs: service.needs, yieldsTo: service.yieldsTo ?? [] };
 }
 
@@ -23,7 +22,7 @@ function inheritAll(services: readonly ServiceConfig[]): ReadonlyMap<string, Inh
   const dependents = new Map<string, ServiceConfig[]>();
   for (const service of services)
     for (const id of service.dependMode === 'hard' ? service.depend : [])
-      dependents.set(id, [...(dependents.get(id) ?? []), service]);
+      dependents.getOrInsert(id, []).push(service);
   const found = new Map<string, Inherited>();
   for (const source of services.filter(({ needs, yieldsTo }) => needs.length > 0 || yieldsTo !== undefined)) {
     const heirs = new Set([source]);

@@ -66,9 +66,7 @@ export function outagesOf(clock: Clock, device: FenceDevice, node: string): Outa
   const known: NodeOutages = nodes.get(node) ?? { devices: new Map(), began: new Map(), gaps: new Map() };
   daemons.set(clock, nodes.set(node, known));
   const key = JSON.stringify([device.agent, device.attributes]);
-  const outages = known.devices.get(key) ?? createOutages(clock, device, known);
-  known.devices.set(key, outages);
-  return outages;
+  return known.devices.getOrInsertComputed(key, () => createOutages(clock, device, known));
 }
 
 function createOutages(clock: Clock, device: FenceDevice, { began, gaps }: NodeOutages): Outages {

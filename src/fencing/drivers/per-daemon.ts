@@ -8,10 +8,7 @@ import type { Datagrams } from '#src/base/ports.ts';
 export function perDaemon<T>(fresh: () => T): (datagrams: Datagrams, key: string) => T {
   const stores = new WeakMap<Datagrams, Map<string, T>>();
   return (datagrams, key) => {
-    const all = stores.get(datagrams) ?? new Map<string, T>();
-    stores.set(datagrams, all);
-    const one = all.get(key) ?? fresh();
-    all.set(key, one);
-    return one;
+    const all = stores.getOrInsertComputed(datagrams, () => new Map<string, T>());
+    return all.getOrInsertComputed(key, fresh);
   };
 }

@@ -18,9 +18,7 @@ export function blockIdentifier(
   const known = new Map<string, Promise<BlockIdentity>>();
 
   function identify(device: string): Promise<BlockIdentity> {
-    const identity = known.get(device) ?? inspect(device);
-    known.set(device, identity);
-    return identity;
+    return known.getOrInsertComputed(device, inspect);
   }
 
   async function inspect(device: string): Promise<BlockIdentity> {

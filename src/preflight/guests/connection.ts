@@ -95,8 +95,7 @@ export function createRouteTest(
   return async (uris) => {
     const failures: ConnectionTest[] = [];
     for (const uri of uris) {
-      const attempt = tests.get(uri) ?? connect(uri);
-      tests.set(uri, attempt);
+      const attempt = tests.getOrInsertComputed(uri, connect);
       const result = await attempt;
       if (result.why === '') return undefined;
       if (result.why.startsWith(SAME_HOST)) return result;

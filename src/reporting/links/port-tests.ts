@@ -91,8 +91,7 @@ export async function testPorts(
     const sources = needed.sources.filter(({ node }) => neededOn(node) !== undefined);
     const test = needed.test === 'reserve' && isMigrating ? 'skip' : needed.test;
     const key = JSON.stringify([to, address, port, sources]);
-    const probing = running.get(key) ?? probe(askAndNote, to, { ...needed, test, sources });
-    running.set(key, probing);
+    const probing = running.getOrInsertComputed(key, () => probe(askAndNote, to, { ...needed, test, sources }));
     const results = await probing;
     const firewall = replies.get(to)?.firewall;
     return sources.map(({ node: from, host, isConnected }, index) => {

@@ -22,8 +22,7 @@ interface EventTally {
 const tallies = new WeakMap<Reading, EventTally>();
 
 export async function renderMetrics(control: Reading): Promise<string> {
-  const tally = tallies.get(control) ?? createEventTally();
-  tallies.set(control, tally);
+  const tally = tallies.getOrInsertComputed(control, () => createEventTally());
   const events = await control.events(tally.last);
   const status = await control.status();
   tally.count(events, status.eventsAfter);

@@ -99,9 +99,7 @@ export function createCpuWatch(deps: CpuWatchDeps): CpuWatch {
     dueAt = clock.now() + INTERVAL_MS;
     const clients = new Map<string, Virsh>();
     function virshAt(uri: string): Virsh {
-      const client = clients.get(uri) ?? memoizedVirsh(deps.virshAt(uri));
-      clients.set(uri, client);
-      return client;
+      return clients.getOrInsertComputed(uri, () => memoizedVirsh(deps.virshAt(uri)));
     }
     const candidates = deps.candidates();
     const results = residents().map(async ({ service, resource }) => {

@@ -101,8 +101,7 @@ export function createNetworkProbes(context: PartContext): Part<'networks'> {
     }
     round += 1;
     for (const one of wanted) {
-      const network = networks.get(one.name) ?? create(one.name, taps, proven);
-      networks.set(one.name, network);
+      const network = networks.getOrInsertComputed(one.name, () => create(one.name, taps, proven));
       // The port would give carrier to a bridge that otherwise has none.
       if (lacksCarrier(one) || loop.stopped.aborted) network.close();
       else await network.probe(round, reports);

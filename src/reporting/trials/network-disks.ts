@@ -74,8 +74,7 @@ export async function openImages(
   cancel: AbortSignal | undefined,
   batch: object = trialsOf(ports),
 ): Promise<TrialFailure | readonly string[]> {
-  const timeouts: Timeouts = timeoutsByScope.get(batch) ?? new Map();
-  timeoutsByScope.set(batch, timeouts);
+  const timeouts: Timeouts = timeoutsByScope.getOrInsertComputed(batch, () => new Map());
   const untested: string[] = [];
   for (const image of images) {
     const server = serverOf(image);

@@ -129,8 +129,7 @@ export function createOwnerCheck(
       if (!isOwner(guest)) return false;
       const digest = guestRecord(ledger(), guest)?.digest;
       // The start or the migration has just proven this host.
-      const last = results.get(guest) ?? { findings: [], digest, at: clock.now() };
-      results.set(guest, last);
+      const last = results.getOrInsertComputed(guest, () => ({ findings: [], digest, at: clock.now() }));
       return (
         preventsStart([...last.findings, ...(last.bypassed ?? [])]) ||
         (last.deleted ?? []).length > 0 ||

@@ -81,8 +81,7 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
 
   /** Reports a libvirt that is not running. One that is only slow makes the readiness unknown after a while. */
   async function checkLibvirt(guest: string): Promise<void> {
-    const since = silentSince.get(guest) ?? clock.now();
-    silentSince.set(guest, since);
+    const since = silentSince.getOrInsertComputed(guest, () => clock.now());
     if (clock.now() - since < LIBVIRT_GRACE || loop.stopped.aborted) return;
     await reportLibvirt(guest);
   }

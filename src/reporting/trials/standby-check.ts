@@ -149,9 +149,7 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
   /** Undefined unless this node is the standby of the guest. */
   function watch(guest: string): Watched | undefined {
     if (isStandby(guest)) {
-      const state = watched.get(guest) ?? { conflicts: [], answeredAt: clock.now() };
-      watched.set(guest, state);
-      return state;
+      return watched.getOrInsertComputed(guest, () => ({ conflicts: [], answeredAt: clock.now() }));
     }
     const entry = entryOf(guest);
     if (entry === undefined) histories.delete(guest);

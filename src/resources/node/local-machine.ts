@@ -65,9 +65,7 @@ const known = new Map<string, LocalPhase>();
 /** A step that does not apply to the phase leaves it unchanged. */
 export function advance(phase: LocalPhase, type: LocalStep['type']): LocalPhase {
   const key = `${phase} ${type}`;
-  const next = known.get(key) ?? after(phase, type);
-  known.set(key, next);
-  return next;
+  return known.getOrInsertComputed(key, () => after(phase, type));
 }
 
 function after(phase: LocalPhase, type: LocalStep['type']): LocalPhase {

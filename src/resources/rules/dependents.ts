@@ -139,7 +139,7 @@ export function stopWaves(services: readonly ServiceConfig[]): readonly (readonl
   const waves = new Map<number, ServiceConfig[]>();
   for (const service of services.toReversed()) {
     const depth = depthOf(service);
-    waves.set(depth, [...(waves.get(depth) ?? []), service]);
+    waves.getOrInsert(depth, []).push(service);
   }
   return [...waves]
     .sort(([a], [b]) => b - a)

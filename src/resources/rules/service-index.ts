@@ -75,7 +75,7 @@ export function createServiceIndex(
   const yielders = new Map<string, readonly ServiceConfig[]>();
   for (const service of services)
     for (const id of withInherited(services, service).yieldsTo)
-      yielders.set(id, [...(yielders.get(id) ?? []), service]);
+      yielders.getOrInsert(id, []).push(service);
   const entries = new Map<string, ServiceEntry>();
   const waiting = new Set<ServiceConfig>();
   const owned = new Map<number, Set<ServiceConfig>>();
@@ -183,7 +183,7 @@ function dependentsOf(
   for (const service of services) {
     if (service.dependMode !== 'hard') continue;
     const needed = service.depend.flatMap((id) => [id, ...(instances.get(id) ?? []).map((one) => one.id)]);
-    for (const id of needed) found.set(id, [...(found.get(id) ?? []), service]);
+    for (const id of needed) found.getOrInsert(id, []).push(service);
   }
   return found;
 }

@@ -51,7 +51,7 @@ function namesOf({ nodes, heartbeat, services, health }: ClusterConfig): Names {
     const named = instanceOf ?? id;
     served.set(named, { service: named });
     const name = named.slice(named.indexOf(':') + 1);
-    short.set(name, [...(short.get(name) ?? []), named]);
+    short.getOrInsert(name, []).push(named);
   }
   // A short name that two types share means the service, as in all commands.
   for (const [name, [first = '']] of short) if (!served.has(name)) served.set(name, { service: first });

@@ -120,7 +120,7 @@ function groupBy<T>(all: readonly T[], keyOf: (one: T) => string): readonly (rea
   const groups = new Map<string, T[]>();
   for (const one of all) {
     const key = keyOf(one);
-    groups.set(key, [...(groups.get(key) ?? []), one]);
+    groups.getOrInsert(key, []).push(one);
   }
   return [...groups.values()];
 }

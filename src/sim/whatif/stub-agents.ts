@@ -37,9 +37,7 @@ export function createStubAgents(simulatesDrbd: boolean): StubAgents {
   function find(type: string): Agent | undefined {
     const real = agents.find(type);
     if (real === undefined) return undefined;
-    const known = made.get(real.type) ?? standIn(real, watch);
-    made.set(real.type, known);
-    return known;
+    return made.getOrInsertComputed(real.type, () => standIn(real, watch));
   }
 
   return {

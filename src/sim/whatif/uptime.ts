@@ -76,8 +76,7 @@ export function createUptime(
 
   function update(service: string): void {
     const { now } = world();
-    const all = changes.get(service) ?? [];
-    changes.set(service, all);
+    const all = changes.getOrInsert(service, []);
     const nodes = wholeOn(service);
     if (nodes.length > 1) twice.add(service);
     const up = nodes.some((node) => obstacleOn(service, node) === undefined);

@@ -104,7 +104,7 @@ export function readLocations(
       report.note(constraint, 'Picket may still probe these resources on other nodes');
     const named = nodes.flatMap(({ name }, index) => (scores[index] === undefined ? [] : name));
     for (const member of discovery === 'exclusive' ? subjects.flat() : [])
-      exclusive.set(member, [...(exclusive.get(member) ?? []), ...named]);
+      exclusive.getOrInsert(member, []).push(...named);
     for (const members of subjects)
       for (const [position, member] of members.entries()) {
         const location = locations.get(member);

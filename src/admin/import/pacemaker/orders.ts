@@ -30,7 +30,7 @@ export function completeOrders(
     reachable([subject], before).has(target);
   function add({ subject, target, source }: Omit<Relation, 'kind'>, message: string): void {
     if (follows(subject, target) || follows(target, subject)) return;
-    added.set(subject, [...(added.get(subject) ?? []), { kind: 'after', subject, target, source }]);
+    added.getOrInsert(subject, []).push({ kind: 'after', subject, target, source });
     const affected = primitives.filter((one) => placeOf(one) === placeOf(subject) && follows(one, subject));
     const causes = [...reachable([target], before)].map(({ id }) => id);
     report.note(source, message, { impact: 'restarts', resources: affected.map(({ id }) => id), causes });

@@ -46,7 +46,7 @@ export function givenWiring(nodes: readonly string[], { options, existing }: Pdu
     const node = value.slice(0, value.indexOf('='));
     const outlets = valid(readFreeOutlets(value.slice(node.length + 1), wiring, existing), '--pdu');
     // A repeated node has another power supply. Dropping one would confirm a fence while the host is running.
-    wiring.set(node, [...(wiring.get(node) ?? []), ...outlets]);
+    wiring.getOrInsert(node, []).push(...outlets);
   }
   return wiring;
 }
@@ -156,7 +156,7 @@ async function withCredentials(wiring: Wiring, login: Login, context: PduContext
   const found = new Map<string, readonly Outlet[]>();
   for (const [node, outlets] of wiring)
     for (const { ip, plug } of outlets)
-      found.set(node, [...(found.get(node) ?? []), { pdu: await pduAt(ip), plug }]);
+      found.getOrInsert(node, []).push({ pdu: await pduAt(ip), plug });
   return found;
 }
 

@@ -46,11 +46,7 @@ export function createSetupPorts(mayAsk: boolean): SetupPorts {
 
 function cached<T extends object>(load: (key: string) => T): (key: string) => T {
   const cache = new Map<string, T>();
-  return (key) => {
-    const value = cache.get(key) ?? load(key);
-    cache.set(key, value);
-    return value;
-  };
+  return (key) => cache.getOrInsertComputed(key, load);
 }
 
 export function createProbe(): Probe {

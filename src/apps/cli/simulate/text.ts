@@ -126,7 +126,7 @@ function outcomeRows({ services, nodes }: Simulated, { palette }: OutputStyle): 
       withNode,
       why,
     ]);
-    alike.set(key, [...(alike.get(key) ?? []), service]);
+    alike.getOrInsert(key, []).push(service);
   }
   const touched = [...alike.values()].flat();
   const rows = [...alike.values()].map((group) => {

@@ -116,9 +116,7 @@ export function createRebootCoordinator(deps: RebootCoordinatorDeps): RebootCoor
   }
 
   function deadlineOf(reboot: Reboot, timeout: Millis): Millis {
-    const end = deadlines.get(reboot) ?? clock.now() + timeout;
-    deadlines.set(reboot, end);
-    return end;
+    return deadlines.getOrInsertComputed(reboot, () => clock.now() + timeout);
   }
 
   function fail(node: NodeId, why: string): void {

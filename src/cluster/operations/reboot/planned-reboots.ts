@@ -59,8 +59,7 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
       reboot: async (step) => (isCurrent() ? deps.reboot(step) : viewChanged()),
       resyncProgress: createResyncProgress(deps),
       elapsed(step) {
-        const since = steps.get(step) ?? clock.now();
-        steps.set(step, since);
+        const since = steps.getOrInsertComputed(step, () => clock.now());
         return clock.now() - since;
       },
     };

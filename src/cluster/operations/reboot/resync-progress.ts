@@ -38,8 +38,7 @@ export function createResyncProgress(deps: NodeContext): ResyncProgress {
   }
 
   return (name) => {
-    const step = steps.get(name) ?? { highest: new Map(), queriedAt: deps.clock.now(), advances: 0 };
-    steps.set(name, step);
+    const step = steps.getOrInsertComputed(name, () => ({ highest: new Map(), queriedAt: deps.clock.now(), advances: 0 }));
     if (deps.clock.now() - step.queriedAt >= INTERVAL_MS) void query(step);
     return step.advances;
   };

@@ -69,8 +69,7 @@ export function createLeavingMoves(deps: MovingDeps, mover: Mover): LeavingMoves
         else if (service === undefined || !canMigrate(service) || hasTriedAll(id, leavingSince.get(node)))
           apply(id, { type: 'relocate', target: 0, why });
         else if (!move(id, { why })) {
-          const since = blocked.get(id) ?? deps.clock.now();
-          blocked.set(id, since);
+          const since = blocked.getOrInsertComputed(id, () => deps.clock.now());
           if (!isPassing(id) || timeLeft(since) <= 0) move(id, { why, must: true });
         }
       }

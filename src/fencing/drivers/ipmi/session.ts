@@ -59,7 +59,7 @@ function inParts(stdout: string): ReadonlyMap<string, readonly string[]> {
   let part = '';
   for (const line of stdout.split('\n').map((one) => one.trimEnd())) {
     if (line.startsWith(PROMPT)) part = line.slice(PROMPT.length);
-    else if (line !== '') parts.set(part, [...(parts.get(part) ?? []), line]);
+    else if (line !== '') parts.getOrInsert(part, []).push(line);
   }
   return parts;
 }
