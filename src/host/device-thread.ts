@@ -61,7 +61,11 @@ export function createCallThread(definitions: string, started: (thread: number) 
   let worker: Worker | undefined;
 
   function start(): Worker {
-    const created = new Worker(program(definitions), { eval: true, execArgv: [], trackUnmanagedFds: false });
+    const created = new Worker(program(definitions), {
+      eval: true,
+      execArgv: ['--disable-warning=ExperimentalWarning'],
+      trackUnmanagedFds: false,
+    });
     created.on('message', (reply: Reply) => {
       pending.shift()?.(reply);
       if (pending.length === 0) created.unref();

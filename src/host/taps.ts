@@ -1,5 +1,4 @@
 /** Implements the Taps port. The devices are not persistent, so the kernel removes them when this process exits. */
-import { dlopen, getInt32 } from 'node:ffi';
 import * as fs from 'node:fs';
 import { getSystemErrorName } from 'node:util';
 import {
@@ -82,6 +81,7 @@ function obstacleOf(bridge: string): string | undefined {
 
 function loadIoctl(): Ioctl {
   if (!['x64', 'arm64'].includes(process.arch)) throw new Error(`it is not supported on ${process.arch}`);
+  const { dlopen, getInt32 } = process.getBuiltinModule('node:ffi');
   const libc = dlopen(null, {
     ioctl: { arguments: ['i32', 'u64', 'pointer'], return: 'i32' },
     __errno_location: { return: 'pointer' },

@@ -128,7 +128,9 @@ function buildDeb(options: BuildOptions): string {
     `Architecture: ${arch}`,
     'Maintainer: Picket <root@localhost>',
     `Installed-Size: ${Math.ceil(bytes / 1024)}`,
-    'Depends: libc6 (>= 2.28), libstdc++6 (>= 8), libatomic1, libgcc-s1 | libgcc1, systemd (>= 240)',
+    // dpkg checks Depends only after it has replaced the Node.js that a running daemon needs.
+    'Pre-Depends: libatomic1',
+    'Depends: libc6 (>= 2.28), libstdc++6 (>= 8), libgcc-s1 | libgcc1, systemd (>= 240)',
     'Recommends: iputils-ping, iputils-arping',
     `Suggests: ${SUGGESTED.join(', ')}`,
     'Section: admin',

@@ -58,7 +58,7 @@ const host = createHost({
   ...(chosen.bootIdFile === undefined ? {} : { bootIdFile: chosen.bootIdFile }),
   ...(chosen.watchdog === undefined ? {} : { watchdog: chosen.watchdog }),
 });
-if (!isLocked) host.log.info({}, 'cannot lock the code in memory without CAP_IPC_LOCK');
+if (!isLocked) host.log.info({}, 'cannot lock the code in memory; this requires CAP_IPC_LOCK');
 let daemon: Daemon | undefined;
 /** Set while the daemon restarts, reboots the host, or leaves. */
 let busy = false;
