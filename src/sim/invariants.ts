@@ -81,7 +81,8 @@ export function createInvariants(now: () => Millis, ignored: readonly string[] =
   const paused = new Set<string>();
   const broken: Violation[] = [];
 
-  const nodesOf = (table: Table, service: string): Map<number, Set<string>> => table.getOrInsertComputed(service, () => new Map<number, Set<string>>());
+  const nodesOf = (table: Table, service: string): Map<number, Set<string>> =>
+    table.getOrInsertComputed(service, () => new Map<number, Set<string>>());
   const add = (table: Table, service: string, node: number, resource: string): void => {
     const nodes = nodesOf(table, service);
     nodes.set(node, (nodes.get(node) ?? new Set()).add(resource));

@@ -22,7 +22,9 @@ export function createKeyFiles(cluster: string): (node: number, file: KeyFile) =
     const name = file === 'other-cluster' ? `not-${cluster}` : cluster;
     const secret = file === 'own' ? OWN_SECRET + node : SECRET;
     const key = `${name} ${secret}`;
-    return known.getOrInsertComputed(key, () => deriveKeys(name, [{ id: 1, secret: new Uint8Array(32).fill(secret) }]));
+    return known.getOrInsertComputed(key, () =>
+      deriveKeys(name, [{ id: 1, secret: new Uint8Array(32).fill(secret) }]),
+    );
   };
 }
 

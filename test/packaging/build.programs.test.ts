@@ -33,7 +33,7 @@ let packages: readonly string[];
 function layOut(): void {
   layOutTree(tree, RELEASE);
   const node = `${tree}/usr/lib/picket/bin/node`;
-  expect(execFileSync(node, ['--version'], { encoding: 'utf8' })).toMatch(/^v24\./);
+  expect(execFileSync(node, ['--version'], { encoding: 'utf8' })).toMatch(/^v26\./);
   rmSync(node);
   addFile(node, 'node', 0o755, RELEASE.epoch);
 }

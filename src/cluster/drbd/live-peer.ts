@@ -174,7 +174,11 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
     },
     negotiate(call, { id }, isPrimary) {
       if (!applies(call, isPrimary) || !needsReply(call)) return;
-      const negotiation = negotiations.getOrInsertComputed(id, () => ({ calls: new Map(), isBusy: false, endedAt: -Infinity }));
+      const negotiation = negotiations.getOrInsertComputed(id, () => ({
+        calls: new Map(),
+        isBusy: false,
+        endedAt: -Infinity,
+      }));
       negotiation.calls.set(call, isPrimary);
       if (negotiation.isBusy) return;
       const isNewLoss = isPrimary && clock.now() - negotiation.endedAt > 2 * SETTLE_MS;

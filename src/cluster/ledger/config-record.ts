@@ -51,7 +51,10 @@ const indexes = new WeakMap<ConfigRecord, ReadonlyMap<string, ChangingService>>(
 
 export function pendingChange(record: ConfigRecord | undefined, id: string): ChangingService | undefined {
   if (record === undefined) return undefined;
-  const index = indexes.getOrInsertComputed(record, () => new Map(record.changing.map((change) => [change.service, change])));
+  const index = indexes.getOrInsertComputed(
+    record,
+    () => new Map(record.changing.map((change) => [change.service, change])),
+  );
   return index.get(id);
 }
 

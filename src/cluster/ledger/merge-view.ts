@@ -669,7 +669,9 @@ function reportOf(
   service: string,
   entry: ServiceEntry,
 ): readonly { readonly node: NodeId; readonly state: 'stopped' | 'running' | 'may-run' }[] {
-  const index = reportIndexes.getOrInsertComputed(services, () => Map.groupBy(services, (one) => one.service));
+  const index = reportIndexes.getOrInsertComputed(services, () =>
+    Map.groupBy(services, (one) => one.service),
+  );
   const report = index.get(service)?.[0];
   if (report !== undefined) return [{ node: member.id, state: report.state }];
   // If the record assigns the service to a node that does not report it at all, nothing is proven.

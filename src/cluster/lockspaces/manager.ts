@@ -100,7 +100,9 @@ export function createLockspaceManager(parts: LockspaceManagerDeps): LockspaceMa
 
   function isNeeded(): boolean {
     const { services } = config();
-    return needs.getOrInsertComputed(services, () => services.some((service) => startOrder(service).some(hasLockspace)));
+    return needs.getOrInsertComputed(services, () =>
+      services.some((service) => startOrder(service).some(hasLockspace)),
+    );
   }
 
   function hasLockspace({ type, attributes }: ResourceConfig): boolean {

@@ -50,7 +50,11 @@ export function watchOrphanedMigrations(deps: Deps): (service: string, entry: Se
 
   return (service, { owner, migration }) => {
     if (migration === undefined || members.has(owner) === members.has(migration.to)) return false;
-    const watch = watches.getOrInsertComputed(service, () => ({ nextProbe: 0, downSince: undefined, hasArrived: false }));
+    const watch = watches.getOrInsertComputed(service, () => ({
+      nextProbe: 0,
+      downSince: undefined,
+      hasArrived: false,
+    }));
     if (clock.now() >= watch.nextProbe) void probe(service, watch, owner, migration.to);
     return watch.downSince !== undefined && clock.now() - watch.downSince >= DOWN_MS;
   };

@@ -15,7 +15,9 @@ export function redactingAgents(agents: AgentRegistry, all: Pick<Redactor, 'reda
   const secret = secretAttributes(agents);
   const own = new WeakMap<object, Redactor>();
   const cleaner = ({ resource: { attributes } }: Operation): Clean => {
-    const redactor = own.getOrInsertComputed(attributes, () => createRedactor(secretsAmong(attributes, secret)));
+    const redactor = own.getOrInsertComputed(attributes, () =>
+      createRedactor(secretsAmong(attributes, secret)),
+    );
     return (text) => oneLine(all.redact(redactor.redact(text)));
   };
   const discreet = new Map<Agent, Agent>();

@@ -66,7 +66,7 @@ export function secretAttributes(
   );
   // A long file has the same few names thousands of times.
   const cache = new Map<string, boolean>();
-  return (name) => cache.getOrInsertComputed(name, () => (named.has(name) || isSecretName(name)));
+  return (name) => cache.getOrInsertComputed(name, () => named.has(name) || isSecretName(name));
 }
 
 function inAttributes(text: string, secret: (attribute: string) => boolean): Part[] {

@@ -5,6 +5,9 @@ import type { ServiceConfig } from '../model.ts';
 const indexes = new WeakMap<readonly ServiceConfig[], ReadonlyMap<string, ServiceConfig>>();
 
 export function findService(services: readonly ServiceConfig[], id: string): ServiceConfig | undefined {
-  const index = indexes.getOrInsertComputed(services, () => new Map(services.map((service) => [service.id, service])));
+  const index = indexes.getOrInsertComputed(
+    services,
+    () => new Map(services.map((service) => [service.id, service])),
+  );
   return index.get(id);
 }

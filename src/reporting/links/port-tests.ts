@@ -91,7 +91,9 @@ export async function testPorts(
     const sources = needed.sources.filter(({ node }) => neededOn(node) !== undefined);
     const test = needed.test === 'reserve' && isMigrating ? 'skip' : needed.test;
     const key = JSON.stringify([to, address, port, sources]);
-    const probing = running.getOrInsertComputed(key, () => probe(askAndNote, to, { ...needed, test, sources }));
+    const probing = running.getOrInsertComputed(key, () =>
+      probe(askAndNote, to, { ...needed, test, sources }),
+    );
     const results = await probing;
     const firewall = replies.get(to)?.firewall;
     return sources.map(({ node: from, host, isConnected }, index) => {

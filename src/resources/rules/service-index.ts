@@ -72,10 +72,9 @@ export function createServiceIndex(
   );
   const together = Map.groupBy(services, ({ keepTogether }) => keepTogether);
   const dependents = dependentsOf(services, instances);
-  const yielders = new Map<string, readonly ServiceConfig[]>();
+  const yielders = new Map<string, ServiceConfig[]>();
   for (const service of services)
-    for (const id of withInherited(services, service).yieldsTo)
-      yielders.getOrInsert(id, []).push(service);
+    for (const id of withInherited(services, service).yieldsTo) yielders.getOrInsert(id, []).push(service);
   const entries = new Map<string, ServiceEntry>();
   const waiting = new Set<ServiceConfig>();
   const owned = new Map<number, Set<ServiceConfig>>();

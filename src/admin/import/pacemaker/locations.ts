@@ -28,7 +28,7 @@ export function readLocations(
   );
 
   /** With resource-discovery="exclusive", a resource may run only on these nodes. */
-  const exclusive = new Map<Primitive, readonly string[]>();
+  const exclusive = new Map<Primitive, string[]>();
 
   /** The agent's own promotion score outweighs these negative scores, so they only rank the nodes. */
   const rankings: (readonly [Location, node: string, score: number])[] = [];

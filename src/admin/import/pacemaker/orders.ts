@@ -24,7 +24,7 @@ export function completeOrders(
 ): readonly Relation[] {
   const placeOf = colocationsOf(relations);
   const given = predecessorsOf(relations);
-  const added = new Map<Primitive, readonly Relation[]>();
+  const added = new Map<Primitive, Relation[]>();
   const before = (one: Primitive) => [...given(one), ...(added.get(one) ?? []).map(({ target }) => target)];
   const follows = (subject: Primitive, target: Primitive): boolean =>
     reachable([subject], before).has(target);

@@ -41,7 +41,7 @@ export function givenWiring(nodes: readonly string[], { options, existing }: Pdu
     throw new CliError('the PDU options require --pdu NODE=ADDRESS:OUTLET', 2);
   if (pduPasswordFile === '-' && bmcPasswordFile.some((file) => /(^|=)-$/.test(file)))
     throw new CliError('standard input can hold only one password. Use a file for --pdu-password-file', 2);
-  const wiring = new Map<string, readonly GivenOutlet[]>();
+  const wiring = new Map<string, GivenOutlet[]>();
   for (const value of pdu.flatMap((one) => withNodeNames('--pdu', 'ADDRESS:OUTLET', [one], nodes))) {
     const node = value.slice(0, value.indexOf('='));
     const outlets = valid(readFreeOutlets(value.slice(node.length + 1), wiring, existing), '--pdu');
@@ -72,7 +72,7 @@ export async function askForPdus(
   before: Wiring = new Map(),
 ): Promise<Outlets> {
   const { asker, options, existing } = context;
-  const wiring = new Map<string, readonly GivenOutlet[]>();
+  const wiring = new Map<string, GivenOutlet[]>();
   for (const node of nodes) {
     const question = `  PDU outlets of ${node} (ADDRESS:OUTLET for each power supply; - for none)`;
     const proposal = before.get(node)?.map(({ ip, plug }) => `${ip}:${plug}`);
@@ -153,10 +153,9 @@ async function withCredentials(wiring: Wiring, login: Login, context: PduContext
     const name = `pdu-${ip.replaceAll(':', '-')}`;
     return { ...shared, name, attributes: { ip, ...shared.attributes }, isConfigured: false };
   }
-  const found = new Map<string, readonly Outlet[]>();
+  const found = new Map<string, Outlet[]>();
   for (const [node, outlets] of wiring)
-    for (const { ip, plug } of outlets)
-      found.getOrInsert(node, []).push({ pdu: await pduAt(ip), plug });
+    for (const { ip, plug } of outlets) found.getOrInsert(node, []).push({ pdu: await pduAt(ip), plug });
   return found;
 }
 

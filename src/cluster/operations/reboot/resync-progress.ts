@@ -38,7 +38,11 @@ export function createResyncProgress(deps: NodeContext): ResyncProgress {
   }
 
   return (name) => {
-    const step = steps.getOrInsertComputed(name, () => ({ highest: new Map(), queriedAt: deps.clock.now(), advances: 0 }));
+    const step = steps.getOrInsertComputed(name, () => ({
+      highest: new Map(),
+      queriedAt: deps.clock.now(),
+      advances: 0,
+    }));
     if (deps.clock.now() - step.queriedAt >= INTERVAL_MS) void query(step);
     return step.advances;
   };
