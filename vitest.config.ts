@@ -5,7 +5,7 @@ import { filesOf, type Suite } from './test/runner/suites.ts';
 
 /** vitest starts the largest files first. These are small but slow (see the SLOW lines of a run), so they would run alone at the end. */
 const LONG =
-  /(backup\/(restore|schedule)|drbd\/discarded-copy|guests\/second-copy|daemon\/(reporting-faults|watchdog)|sim\/(scenarios|seeds|sequences))\./;
+  /(backup\/(restore|schedule)|storage\/directory-pool|drbd\/discarded-copy|guests\/second-copy|daemon\/reporting-faults|sim\/(scenarios|seeds|sequences))\./;
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {

@@ -8,7 +8,7 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { PART_NAMES, type PartName } from '#src/cluster/reporter/contract.ts';
 import { PICKET_HOME } from '#test/lab/install.ts';
 import { until } from '#test/lab/until.ts';
-import { sample } from '#test/runner/full-length.ts';
+import { sample, thorough } from '#test/runner/full-length.ts';
 import { bothAreMembers, createCluster, type Daemon, type TestCluster } from './harness.ts';
 import { TOLERANT } from './settings.ts';
 
@@ -55,14 +55,14 @@ async function inject(cluster: TestCluster, n1: Daemon, part: PartName, bug: str
     .msg;
 }
 
-/** The detection of a loop or a leak takes seconds of CPU time, and restarts the process, so CI tries only the status part. */
+/** The detection of a loop or a leak takes seconds of CPU time, and restarts the process, so CI tries only one loop. */
 const SOME_PARTS = sample(PART_NAMES, PART_NAMES.length, PART_NAMES.indexOf('status'));
 
 test.each([
   ['exception', 'TypeError: planted', PART_NAMES],
   ['rejection', 'TypeError: planted', PART_NAMES],
   ['loop', 'no response', SOME_PARTS],
-  ['leak', 'out of memory', SOME_PARTS],
+  ...(thorough ? [['leak', 'out of memory', SOME_PARTS] as const] : []),
 ])(
   '%s in one part after another: no service restarts, and a dead node still fails over',
   { timeout: 400_000 },

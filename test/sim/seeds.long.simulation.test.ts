@@ -5,7 +5,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { ifThorough, thorough } from '#test/runner/full-length.ts';
+import { ifThorough, sample, thorough } from '#test/runner/full-length.ts';
 import { hasFeature } from '#test/simulator/scenario/features.ts';
 
 const SEEDS = process.env['PICKET_SEEDS'] ?? (thorough ? '80' : '8');
@@ -69,7 +69,7 @@ describe('random scenarios', () => {
     const ended = await sim(
       '--sequences',
       '--seeds',
-      thorough ? '220' : '24',
+      thorough ? '220' : '12',
       '--from',
       FIRST,
       '--jobs',
@@ -101,17 +101,21 @@ describe('random scenarios', () => {
     expect(summaryOf(ended).earlyFences).toBeGreaterThanOrEqual(5);
   });
 
-  test('violate no rule with the real defaults, if one service yields to another', {
-    timeout: DEADLINE_MS,
-  }, async () => {
-    const hasBoth = (seed: number): boolean =>
-      hasFeature(seed, 'yielding') && hasFeature(seed, 'realDefaults');
-    let first = 68_000_000;
-    while (![0, 1, 2].every((offset) => hasBoth(first + offset))) first++;
-    const ended = await sim('--seeds', '3', '--from', `${first}`, '--nodes', '2', '--jobs', '1');
-    expect(ended.code, `${ended.stdout}${ended.stderr}`).toBe(0);
-    expect(summaryOf(ended)).toMatchObject({ seeds: 3, violations: 0 });
-  });
+  ifThorough(test)(
+    'violate no rule with the real defaults, if one service yields to another',
+    {
+      timeout: DEADLINE_MS,
+    },
+    async () => {
+      const hasBoth = (seed: number): boolean =>
+        hasFeature(seed, 'yielding') && hasFeature(seed, 'realDefaults');
+      let first = 68_000_000;
+      while (![0, 1, 2].every((offset) => hasBoth(first + offset))) first++;
+      const ended = await sim('--seeds', '3', '--from', `${first}`, '--nodes', '2', '--jobs', '1');
+      expect(ended.code, `${ended.stdout}${ended.stderr}`).toBe(0);
+      expect(summaryOf(ended)).toMatchObject({ seeds: 3, violations: 0 });
+    },
+  );
 
   test('violate no rule with one fault or operation on the reference pair', {
     timeout: DEADLINE_MS,
@@ -145,15 +149,20 @@ describe('random latent faults', () => {
 });
 
 describe('npm run sim', () => {
-  test.each([
-    [['--seeds', 'many'], '--seeds must be a number from 1 to'],
-    [['--nodes', '1'], '--nodes must be a number from 2 to 16, not "1"'],
-    [['--jobs', '1.5'], '--jobs must be a whole number, not "1.5"'],
-    [['--readiness', '--jobs', '2'], '--jobs cannot be combined with --readiness'],
-    [['--calm', '--nodes', '3'], '--nodes cannot be combined with --calm'],
-    [['--replay', 'recommended 1 flood'], 'unknown event "flood"'],
-    [['--sed', '1'], "Unknown option '--sed'"],
-  ])('with %j reports the valid arguments', async (args, message) => {
+  test.each(
+    sample(
+      [
+        [['--seeds', 'many'], '--seeds must be a number from 1 to'],
+        [['--nodes', '1'], '--nodes must be a number from 2 to 16, not "1"'],
+        [['--jobs', '1.5'], '--jobs must be a whole number, not "1.5"'],
+        [['--readiness', '--jobs', '2'], '--jobs cannot be combined with --readiness'],
+        [['--calm', '--nodes', '3'], '--nodes cannot be combined with --calm'],
+        [['--replay', 'recommended 1 flood'], 'unknown event "flood"'],
+        [['--sed', '1'], "Unknown option '--sed'"],
+      ],
+      3,
+    ),
+  )('with %j reports the valid arguments', async (args, message) => {
     const { code, stderr } = await sim(...args);
     expect(code).toBe(2);
     expect(stderr).toContain(message);

@@ -283,7 +283,7 @@ always('a run finds a decayed chain and raises the alert, and the next one start
   expect(await shell('n1', 'picket guest verify-backups')).toContain('2 intact, 0 failed');
 });
 
-always('a unit that fails before its run raises an alert, which the correction ends', async () => {
+labTest('a unit that fails before its run raises an alert, which the correction ends', async () => {
   await configure({ at: 'nightly' });
   await shell('n2', '! systemctl start picket-backup');
   await expect.poll(warnings, POLL).toMatchObject([

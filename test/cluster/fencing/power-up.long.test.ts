@@ -1,6 +1,7 @@
 /** Which nodes Picket powers on after a power loss, and the remedies for a node that has power but does not join. */
 import { describe, expect, test } from 'vitest';
 import { asked, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+import { sample } from '#test/runner/full-length.ts';
 import type { Action } from '#test/simulator/actions/action.ts';
 import { clusterConfig } from '#test/simulator/cluster-config.ts';
 import { AS_IN_THE_GUIDE, type Wiring } from '#test/simulator/pair/config.ts';
@@ -108,7 +109,7 @@ test.each([
   },
 );
 
-test.each([1, 3])(
+test.each(sample([1, 3], 2))(
   'node %i powers on two nodes, and spares the one that boots more slowly',
   async (survivor) => {
     const world = createWorldFrom(clusterConfig({ nodes: 3, services: [{ name: 'a' }] }), 1, undefined, {

@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { BIN } from '#test/cli/run-cli.ts';
 import { until } from '#test/lab/until.ts';
+import { ifThorough } from '#test/runner/full-length.ts';
 import { bothAreMembers, createCluster, type TestCluster } from './harness.ts';
 import { type Settings, SOON_LATE, TOLERANT } from './settings.ts';
 
@@ -84,7 +85,7 @@ test('a node that leaves cleanly disarms the watchdog', async () => {
   expect(await cluster.fed()).toMatch(/^\0+V$/);
 });
 
-test('a file fails the drill, and its node rejoins without a fence', async () => {
+ifThorough(test)('a file fails the drill, and its node rejoins without a fence', async () => {
   const cluster = await guarded(undefined, '', 'timeout="10s"');
   const [, n2] = await cluster.startPair({}, { watchdog: cluster.device });
   await n2.statusWhere('the watchdog of n1 is armed', ({ nodes }) => nodes[0]?.watchdog?.armed === true);

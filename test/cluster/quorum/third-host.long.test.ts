@@ -15,6 +15,7 @@ import type { SimulatedNode } from '#src/sim/node.ts';
 import { THIS_RELEASE } from '#src/wire/abilities.ts';
 import { operate } from '#test/cluster/operations/steps.ts';
 import { isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+import { ifThorough, sample } from '#test/runner/full-length.ts';
 import { FENCE_PROGRAM } from '#test/simulator/power.ts';
 import { readSimulationConfig } from '#test/simulator/scenario/config.ts';
 import { createWorldFrom } from '#test/simulator/world.ts';
@@ -120,12 +121,17 @@ async function confirm(world: World, at: number, target: number): Promise<Comman
 }
 
 describe('a pair with a witness and a third host', () => {
-  test.each([
-    [[3], [2], 1],
-    [[3], [1], 2],
-    [[2], [3], 1],
-    [[2, 3], [], 1],
-  ])('takes over after the cords of %j and then %j are pulled', async (first, second, survivor) => {
+  test.each(
+    sample(
+      [
+        [[3], [2], 1],
+        [[3], [1], 2],
+        [[2], [3], 1],
+        [[2, 3], [], 1],
+      ],
+      4,
+    ),
+  )('takes over after the cords of %j and then %j are pulled', async (first, second, survivor) => {
     const world = await started(THREE);
     pullCords(world, ...first);
     await world.run(60_000);
@@ -208,10 +214,15 @@ describe('a pair with a witness and a third host', () => {
     await untilOn(world, 2);
   });
 
-  test.each([
-    [600, 'picket drbd use-data --all node2 --confirm-down'],
-    [60_000, 'picket confirm-down node3'],
-  ])('needs one command if a voter drops out %i ms after the third host: %s', async (ms, command) => {
+  test.each(
+    sample(
+      [
+        [600, 'picket drbd use-data --all node2 --confirm-down'],
+        [60_000, 'picket confirm-down node3'],
+      ],
+      2,
+    ),
+  )('needs one command if a voter drops out %i ms after the third host: %s', async (ms, command) => {
     const world = await started(initial(3, { drbd: true }));
     pullCords(world, 3);
     await world.run(ms);
@@ -290,21 +301,24 @@ test('a pair whose third host has left reunites after a false fence and a real o
   expect([places(world), world.host(2).losses]).toEqual([['2', '2'], 0]);
 });
 
-test('a restarted daemon offers and accepts a new confirmation for DRBD next to a third host', async () => {
-  const world = await started(initial(3, { drbd: true }));
-  const service = 'service:g2';
-  world.apply({ kind: 'operator', node: 1, verb: 'disable', service });
-  await world.run(10_000);
-  pullCords(world, 2);
-  await world.run(60_000);
-  world.apply({ kind: 'restart-daemon', node: 1 });
-  await world.run(40_000);
-  world.apply({ kind: 'operator', node: 1, verb: 'enable', service });
-  await world.run(60_000);
-  expect(printed(world, 1)).toContain('picket confirm-down node2');
-  await confirm(world, 1, 2);
-  await untilOn(world, 1);
-});
+ifThorough(test)(
+  'a restarted daemon offers and accepts a new confirmation for DRBD next to a third host',
+  async () => {
+    const world = await started(initial(3, { drbd: true }));
+    const service = 'service:g2';
+    world.apply({ kind: 'operator', node: 1, verb: 'disable', service });
+    await world.run(10_000);
+    pullCords(world, 2);
+    await world.run(60_000);
+    world.apply({ kind: 'restart-daemon', node: 1 });
+    await world.run(40_000);
+    world.apply({ kind: 'operator', node: 1, verb: 'enable', service });
+    await world.run(60_000);
+    expect(printed(world, 1)).toContain('picket confirm-down node2');
+    await confirm(world, 1, 2);
+    await untilOn(world, 1);
+  },
+);
 
 describe('a change of the votes', () => {
   async function withoutVoter(): Promise<World> {
@@ -315,14 +329,17 @@ describe('a change of the votes', () => {
     return world;
   }
 
-  test.each([1, 3])('makes the third host part of the pair, which survives node %i', async (node) => {
-    const world = await withoutVoter();
-    expect(await changeTo(world, withoutNode2, 1)).toBe('done');
-    await world.run(20_000);
-    expect([places(world)[2], world.host(1).losses, world.host(3).losses]).toEqual(['3', 0, 0]);
-    pullCords(world, node);
-    await untilOn(world, 4 - node);
-  });
+  test.each(sample([1, 3], 2))(
+    'makes the third host part of the pair, which survives node %i',
+    async (node) => {
+      const world = await withoutVoter();
+      expect(await changeTo(world, withoutNode2, 1)).toBe('done');
+      await world.run(20_000);
+      expect([places(world)[2], world.host(1).losses, world.host(3).losses]).toEqual(['3', 0, 0]);
+      pullCords(world, node);
+      await untilOn(world, 4 - node);
+    },
+  );
 
   test('gives a removed node no quorum with its old cluster.xml', async () => {
     const world = await withoutVoter();
@@ -507,25 +524,28 @@ describe('a change of the votes', () => {
     expect(range(3).filter((node) => statusOf(world, node).view?.quorate)).toEqual([]);
   });
 
-  test.each([true, false])('moves a vote while the guests keep running (witness running: %s)', async (up) => {
-    const world = await started(THREE, VOTE_RULES);
-    world.apply({ kind: 'witness', up });
-    await world.run(20_000);
-    expect(await changeTo(world, textOf(moveVote(THREE, 'node2', 'node3')), 1)).toBe('done');
-    await world.run(20_000);
-    expect([places(world), world.power.powerCommands]).toEqual([['1', '2', '3'], []]);
-    // The switch fails, and only the direct cable is left.
-    for (const node of range(3)) world.apply({ kind: 'device', node, mode: 'fails' });
-    world.apply({ kind: 'witness', up: false });
-    world.apply({ kind: 'split', groups: [[2], [1, 3]] });
-    await world.run(60_000);
-    expect([world.host(1).losses, world.host(3).losses, places(world)[0], places(world)[2]]).toEqual([
-      0,
-      0,
-      '1',
-      '3',
-    ]);
-  });
+  test.each(sample([true, false], 2))(
+    'moves a vote while the guests keep running (witness running: %s)',
+    async (up) => {
+      const world = await started(THREE, VOTE_RULES);
+      world.apply({ kind: 'witness', up });
+      await world.run(20_000);
+      expect(await changeTo(world, textOf(moveVote(THREE, 'node2', 'node3')), 1)).toBe('done');
+      await world.run(20_000);
+      expect([places(world), world.power.powerCommands]).toEqual([['1', '2', '3'], []]);
+      // The switch fails, and only the direct cable is left.
+      for (const node of range(3)) world.apply({ kind: 'device', node, mode: 'fails' });
+      world.apply({ kind: 'witness', up: false });
+      world.apply({ kind: 'split', groups: [[2], [1, 3]] });
+      await world.run(60_000);
+      expect([world.host(1).losses, world.host(3).losses, places(world)[0], places(world)[2]]).toEqual([
+        0,
+        0,
+        '1',
+        '3',
+      ]);
+    },
+  );
 
   test('replaces a dead witness by the vote of the third host', async () => {
     const world = await started(THREE, VOTE_RULES);
@@ -544,13 +564,22 @@ describe('a change of the votes', () => {
 });
 
 describe('the confirmation of all missing nodes', () => {
-  test.each([
-    { name: 'one of three voters', xml: initial(3, { witness: false }), off: [2, 3] },
-    { name: 'one of three without watchdogs', xml: initial(3, { witness: false, self: false }), off: [1, 2] },
-    { name: 'the host without a vote', xml: THREE, off: [1, 2] },
-    { name: 'two of five', xml: initial(5, { witness: false }), off: [1, 2, 4] },
-    { name: 'one of a pair with shared storage', xml: initial(2), off: [2], witness: false },
-  ])('lets $name continue, until the others have returned', async ({ xml, off, witness = true }) => {
+  test.each(
+    sample(
+      [
+        { name: 'one of three voters', xml: initial(3, { witness: false }), off: [2, 3] },
+        {
+          name: 'one of three without watchdogs',
+          xml: initial(3, { witness: false, self: false }),
+          off: [1, 2],
+        },
+        { name: 'the host without a vote', xml: THREE, off: [1, 2] },
+        { name: 'two of five', xml: initial(5, { witness: false }), off: [1, 2, 4] },
+        { name: 'one of a pair with shared storage', xml: initial(2), off: [2], witness: false },
+      ],
+      2,
+    ),
+  )('lets $name continue, until the others have returned', async ({ xml, off, witness = true }) => {
     const world = await started(xml);
     const left = world.hosts.flatMap(({ id }) => (off.includes(id) ? [] : id));
     const at = left.at(-1) ?? 0;

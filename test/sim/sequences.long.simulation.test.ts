@@ -1,5 +1,6 @@
 /** Sequences on the reference pair: their text, and the exemptions that known situations need. */
 import { describe, expect, test } from 'vitest';
+import { sample } from '#test/runner/full-length.ts';
 import { randomSequence } from '#test/simulator/pair/sequences/random.ts';
 import { runSequence } from '#test/simulator/pair/sequences/run.ts';
 import { parseSequence, printSequence } from '#test/simulator/pair/sequences/sequence.ts';
@@ -44,7 +45,7 @@ test('shrinking keeps the necessary steps at their times', async () => {
   expect(printSequence(small)).toBe('pdu 1 cable +7 cords:2/9');
 });
 
-test.each([
+const SITUATIONS: readonly (readonly [string, readonly string[]])[] = [
   ['recommended 1 feeder:1', []],
   ['recommended 1 daemons/40', []],
   ['recommended 3347 load witness-slow/10.8 +0.4 witness/14.4 +56 daemon-crash:1 +1.8 cords:1', []],
@@ -103,10 +104,16 @@ test.each([
   ['recommended 1 cable +20 data-hangs:1', ['no-proof']],
   ['recommended 1 cable +40 switch/20', ['isolated-host']],
   ['recommended 7 disk-read-only:1 +30 witness +20 daemon-crash:2', []],
-])('"%s" needs the exemptions %j', { timeout: 600_000 }, async (text, exemptions) => {
-  const { violation, counts } = await runSequence(parseSequence(text), initXml);
-  expect({ violation, exemptions: counts.exemptions }).toEqual({ violation: undefined, exemptions });
-});
+];
+
+test.each(sample(SITUATIONS, 3))(
+  '"%s" needs the exemptions %j',
+  { timeout: 600_000 },
+  async (text, exemptions) => {
+    const { violation, counts } = await runSequence(parseSequence(text), initXml);
+    expect({ violation, exemptions: counts.exemptions }).toEqual({ violation: undefined, exemptions });
+  },
+);
 
 test('L3 detects a reset from which no peer benefits', { timeout: 600_000 }, async () => {
   const { violation } = await runSequence(parseSequence('recommended 1 daemons/40'), (wiring) =>

@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { runCli } from '#test/cli/run-cli.ts';
 import { until } from '#test/lab/until.ts';
+import { ifThorough } from '#test/runner/full-length.ts';
 import { bothAreMembers, createCluster } from './harness.ts';
 import { type Settings, TOLERANT } from './settings.ts';
 
@@ -19,24 +20,28 @@ async function createCrashedCluster(settings: Settings = {}): ReturnType<typeof 
   return cluster;
 }
 
-test('the core alone still sends alerts and notifications', async () => {
-  const received = new Map<string | undefined, string>();
-  const server = createServer((request, response) => {
-    void text(request).then((body) => {
-      received.set(request.url, body);
-      response.end();
+ifThorough(test)(
+  'the core alone still sends alerts and notifications',
+  async () => {
+    const received = new Map<string | undefined, string>();
+    const server = createServer((request, response) => {
+      void text(request).then((body) => {
+        received.set(request.url, body);
+        response.end();
+      });
     });
-  });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  onTestFinished(() => void server.close());
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const targets = `<alert url="${url}/alert" format="json"/><notify url="${url}/event" events="service.disabled"/>`;
-  const cluster = await createCrashedCluster({ spoil: [['</cluster>', `${targets}</cluster>`]] });
-  const [n1] = await cluster.startPair();
-  await n1.client.service({ verb: 'disable', service: 'a' });
-  expect(await until('an alert', () => received.get('/alert'), 90_000)).toContain('only its core on n1');
-  expect(received.get('/event')).toContain('service.disabled');
-}, 120_000);
+    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+    onTestFinished(() => void server.close());
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const targets = `<alert url="${url}/alert" format="json"/><notify url="${url}/event" events="service.disabled"/>`;
+    const cluster = await createCrashedCluster({ spoil: [['</cluster>', `${targets}</cluster>`]] });
+    const [n1] = await cluster.startPair();
+    await n1.client.service({ verb: 'disable', service: 'a' });
+    expect(await until('an alert', () => received.get('/alert'), 90_000)).toContain('only its core on n1');
+    expect(received.get('/event')).toContain('service.disabled');
+  },
+  120_000,
+);
 
 test('services, nodes and cluster.xml can be managed with the core alone', async () => {
   const cluster = await createCrashedCluster();
