@@ -40,7 +40,8 @@ export async function nextIncarnation(
   const stored = countIn(await readText(files, `${directory.path}/${NAME}`), '');
   const copied = countIn(await readText(files, copyPath), `${boot} `);
   const used = known.filter((one) => one.boot === boot).map(({ count }) => count);
-  const skipped = copied === 0 && stored > 0 ? SPARE_STARTS : 0;
+  const isFirstInBoot = copied === 0 && used.length === 0;
+  const skipped = isFirstInBoot && stored > 0 ? SPARE_STARTS : 0;
   // Reusing a count within one boot would impersonate the previous daemon.
   const count = Math.max(stored + skipped, copied, ...used) + 1;
   const copy = (): Promise<void> => files.writeDurably(copyPath, Buffer.from(`${boot} ${count}\n`), 0o600);

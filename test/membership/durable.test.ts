@@ -110,9 +110,13 @@ describe('the ledger file', () => {
   });
 });
 
-async function countOf(disk: ReturnType<typeof testDisk>, bootId = boot(5)): Promise<number> {
+async function countOf(
+  disk: ReturnType<typeof testDisk>,
+  bootId = boot(5),
+  known: Parameters<typeof nextIncarnation>[2] = [],
+): Promise<number> {
   const counter = { files: disk.files, directory: storeOn(disk).directory, runDirectory: '/run/picket' };
-  const { incarnation } = await disk.done(nextIncarnation(counter, bootId));
+  const { incarnation } = await disk.done(nextIncarnation(counter, bootId, known));
   // This waits for the copy in the run directory.
   await disk.done(disk.files.writeDurably('/run/picket/later', Buffer.from('')));
   await disk.done(disk.files.writeDurably('/run/picket/later', Buffer.from('')));
@@ -176,6 +180,12 @@ describe('the start counter', () => {
     disk.disk.become('ok');
     counts.push(await countOf(disk, boot(6)));
     expect(counts).toEqual(Array.from({ length: 22 }, (_, index) => index + 1));
+  });
+
+  test('skips no count after a daemon that has left no copy in this boot, which peers would report as a crash loop', async () => {
+    const disk = testDisk();
+    await disk.done(disk.files.writeDurably(`${DIRECTORY}/starts`, Buffer.from('7\n')));
+    expect(await countOf(disk, boot(5), [{ boot: boot(5), count: 7 }])).toBe(8);
   });
 
   test('requires a writable disk for the first start in a boot', async () => {
