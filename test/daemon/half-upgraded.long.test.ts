@@ -112,6 +112,17 @@ test.each([['coordinator', 'n1'], ...(thorough ? [['member', 'n2']] : [])])(
       ]);
 
     for (const node of ['n1', 'n2']) await picket(node, 'shutdown', '--dry-run');
+    await writeFile(
+      next,
+      text.replace('config_version="1"', 'config_version="3"').replace('</cluster>', '<backup to="/srv"/>$&'),
+    );
+    for (const command of [
+      ['push', next],
+      ['apply', next, '--yes'],
+    ]) {
+      const { stdout, stderr } = await onUpgraded('config', ...command);
+      expect(stdout + stderr).toContain(`Upgrade ${old} first`);
+    }
     await writeFile(next, `${text}<!-- A comment. -->\n`);
     expect(await onUpgraded('config', 'apply', next, '--yes')).toMatchObject({ code: 0 });
 

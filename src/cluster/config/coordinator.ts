@@ -25,7 +25,6 @@ import { condition } from '#src/conditions/catalog.ts';
 import { inState } from '#src/conditions/format.ts';
 import { successionCause, successionRemedies } from '#src/conditions/succession.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { upgradeRefusal } from '#src/conditions/upgrade.ts';
 import type { AgentRegistry } from '#src/config/agent.ts';
 import { findService } from '#src/config/services/find.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
@@ -50,7 +49,6 @@ export interface ConfigCoordinatorDeps
   readonly ledger: () => Ledger;
   readonly submit: (values: ReadonlyMap<string, unknown>) => Promise<boolean>;
   readonly quorate: () => boolean;
-  readonly nodesToUpgrade: () => readonly string[];
   /** Runs the host checks on all nodes; absent if this daemon cannot check hosts. Never rejects. */
   readonly checkHosts: ((what: TextToCheck) => Promise<readonly ConfigNodeCheck[]>) | undefined;
   /** The cluster.xml version that the node advertises in its heartbeats. */
@@ -163,9 +161,6 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     }
     if (version < record.version)
       return result('INVAL', `config_version ${version} is too low: ${active}; ${UNCHANGED}. ${RENUMBER}`);
-    // A node that is offline cannot refuse the version itself, and could not read it after its return.
-    const tooEarly = next.config.backup && upgradeRefusal('The element <backup>', deps.nodesToUpgrade());
-    if (tooEarly !== undefined) return result('INVAL', `${tooEarly}; ${UNCHANGED}`);
     const added = next.config.services.filter(
       ({ id }) => !findService(localConfig.config.services, id),
     ).length;

@@ -18,6 +18,7 @@ import { retiredServices, withRetired } from '#src/cluster/ledger/retired.ts';
 import { nodesToUpgrade } from '#src/cluster/ledger/upgrade.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { unreadableRefusal } from '#src/conditions/upgrade.ts';
 import { withoutImplied } from '#src/config/implied.ts';
 import type { ClusterConfig, ConfigProblem, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
@@ -197,8 +198,10 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
       command.text,
       command.name ?? 'cluster.xml',
     );
-    if (configuration !== undefined) return { ...command, text: configuration.text };
-    const message = 'cluster.xml has errors; the active configuration is unchanged';
+    const tooEarly = configuration && unreadableRefusal(configuration.config, toUpgrade());
+    if (configuration !== undefined && tooEarly === undefined)
+      return { ...command, text: configuration.text };
+    const message = `${tooEarly ?? 'cluster.xml has errors'}; the active configuration is unchanged`;
     return { ok: false, code: 'INVAL', message, problems };
   }
 
@@ -258,7 +261,6 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
         retired: () => retiredServices(localConfig.config, ledger()),
         unmanaged: (service) => isUnmanaged(ledger(), service),
         lost: () => lostAmong(localConfig.config.nodes, ledger()).map(({ name }) => name),
-        nodesToUpgrade: toUpgrade,
         ask: deps.rpc().ask,
         shows: (node) => membership().peer(node)?.heartbeat?.configVersion,
         nodeName: (id) => nameOfNode(localConfig.config.nodes, id),

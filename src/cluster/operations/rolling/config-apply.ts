@@ -15,7 +15,7 @@ import { nodeChanges, withRunning } from '#src/cluster/config/restart-parts.ts';
 import { nameOf } from '#src/cluster/ledger/config-record.ts';
 import { nodesToUpgrade } from '#src/cluster/ledger/upgrade.ts';
 import type { Preview } from '#src/cluster/operations/rolling/preview.ts';
-import { upgradeRefusal } from '#src/conditions/upgrade.ts';
+import { unreadableRefusal, upgradeRefusal } from '#src/conditions/upgrade.ts';
 import { isReweighted } from '#src/config/membership/pair.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -46,6 +46,16 @@ export async function applyStep(
       'refused',
       `${nameOf(current)} was applied in the meantime. Compare it with your change, and try again`,
     );
+
+  const toUpgrade = (): readonly string[] =>
+    nodesToUpgrade({
+      self: deps.self,
+      config: next.config,
+      ledger: deps.ledger(),
+      peers: deps.membership().peers(),
+    });
+  const tooEarly = isActive ? undefined : unreadableRefusal(next.config, toUpgrade());
+  if (tooEarly !== undefined) return step('refused', 'the cluster is being upgraded', [tooEarly]);
 
   const { operation, dryRun } = command;
   const changesNodes = operation?.kind === 'node-change';
@@ -78,11 +88,9 @@ export async function applyStep(
   if (isActive && restarts.length + foreign.length === 0)
     return step('done', `${nameOf(current)} is ${dryRun === true ? 'already active' : 'active'}`);
 
-  const ledger = deps.ledger();
   // The previous release counts only its own votes during the change, so two partitions could have quorum.
   if (isReweighted(current.config.nodes, next.config.nodes)) {
-    const facts = { self: deps.self, config: next.config, ledger, peers: deps.membership().peers() };
-    const refusal = upgradeRefusal('Changing the votes of a node', nodesToUpgrade(facts));
+    const refusal = upgradeRefusal('Changing the votes of a node', toUpgrade());
     if (refusal !== undefined) return step('refused', 'the cluster is being upgraded', [refusal]);
   }
 
