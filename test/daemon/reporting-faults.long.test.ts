@@ -58,7 +58,7 @@ async function inject(cluster: TestCluster, n1: Daemon, part: PartName, bug: str
 /** The detection of a loop or a leak takes seconds of CPU time, and restarts the process, so CI tries only one loop. */
 const SOME_PARTS = sample(PART_NAMES, PART_NAMES.length, PART_NAMES.indexOf('status'));
 
-test.each([
+test.each<readonly [string, string, readonly PartName[]]>([
   ['exception', 'TypeError: planted', PART_NAMES],
   ['rejection', 'TypeError: planted', PART_NAMES],
   ['loop', 'no response', SOME_PARTS],

@@ -72,7 +72,7 @@ export async function askForPdus(
   before: Wiring = new Map(),
 ): Promise<Outlets> {
   const { asker, options, existing } = context;
-  const wiring = new Map<string, GivenOutlet[]>();
+  const wiring = new Map<string, readonly GivenOutlet[]>();
   for (const node of nodes) {
     const question = `  PDU outlets of ${node} (ADDRESS:OUTLET for each power supply; - for none)`;
     const proposal = before.get(node)?.map(({ ip, plug }) => `${ip}:${plug}`);
