@@ -104,6 +104,7 @@ const SITUATIONS: readonly (readonly [string, readonly string[]])[] = [
   ['recommended 1 cable +20 data-hangs:1', ['no-proof']],
   ['recommended 1 cable +40 switch/20', ['isolated-host']],
   ['recommended 7 disk-read-only:1 +30 witness +20 daemon-crash:2', []],
+  ['recommended 103001314 data-hangs:2 +7.6 witness +0.6 daemons', ['no-proof', 'isolated-host']],
 ];
 
 test.each(sample(SITUATIONS, 3))(

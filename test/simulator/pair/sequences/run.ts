@@ -151,8 +151,12 @@ async function checkRecovery(site: Site, client: Client, repairs = 0): Promise<b
     const { step, text } = remedy;
     if (obstacle === 'stale-copy' && step.command.includes('use-data') && !warnsOfLoss(text, device, node))
       throw violation(`${outage}, and node${node} does not report which writes would be lost`);
+    const { losses } = world.host(node);
     applyRemedy(site, remedy);
     if (await waitFor(site, REMEDY_MS, isServed)) continue;
+    // Unplugging the peer can isolate the host. L3 judges its reset, and the operator repeats the interrupted command.
+    if (world.host(node).losses > losses && repairs < MAX_REPAIRS)
+      return checkRecovery(site, client, repairs + 1);
     // The remedy also completes a departure that the operator had requested.
     if (site.active.has(`leave:${node}`) && !world.host(node).hasDaemon)
       return checkRecovery(site, client, repairs);
