@@ -69,7 +69,7 @@ describe('random scenarios', () => {
     const ended = await sim(
       '--sequences',
       '--seeds',
-      thorough ? '220' : '12',
+      thorough ? '220' : '24',
       '--from',
       FIRST,
       '--jobs',
