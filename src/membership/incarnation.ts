@@ -19,8 +19,8 @@ export interface Start {
 
 const NAME = 'starts';
 /**
- * The number of starts that are possible while the disk refuses writes. The first start in each boot skips this many
- * counts, so that a later incarnation always has a higher count.
+ * The number of starts that are possible while the disk refuses writes. A start without the copy in memory skips them.
+ * A leading zero in the file reserves them. Version 0.3.0 writes none, and peers would report a skip as a crash loop.
  */
 const SPARE_STARTS = 20;
 
@@ -37,22 +37,22 @@ export async function nextIncarnation(
   known: readonly Incarnation[] = [],
 ): Promise<Start> {
   const copyPath = `${runDirectory}/${NAME}`;
-  const stored = countIn(await readText(files, `${directory.path}/${NAME}`), '');
+  const text = await readText(files, `${directory.path}/${NAME}`);
+  const stored = countIn(text, '');
+  const reserved = text?.startsWith('0') ? stored + SPARE_STARTS : stored;
   const copied = countIn(await readText(files, copyPath), `${boot} `);
   const used = known.filter((one) => one.boot === boot).map(({ count }) => count);
-  const isFirstInBoot = copied === 0 && used.length === 0;
-  const skipped = isFirstInBoot && stored > 0 ? SPARE_STARTS : 0;
   // Reusing a count within one boot would impersonate the previous daemon.
-  const count = Math.max(stored + skipped, copied, ...used) + 1;
+  const count = Math.max(copied === 0 ? reserved : stored, copied, ...used) + 1;
   const copy = (): Promise<void> => files.writeDurably(copyPath, Buffer.from(`${boot} ${count}\n`), 0o600);
   try {
-    await directory.write(NAME, () => Buffer.from(`${count}\n`));
+    await directory.write(NAME, () => Buffer.from(`0${count}\n`));
     // Without the copy, only a start on a read-only disk fails.
     void copy().catch(() => {});
     return { incarnation: { boot, count } };
   } catch (error) {
     const isRefusal = error instanceof HostError && (isDiskReadOnly(error) || isDiskFull(error));
-    if (!isRefusal || copied === 0 || count > stored + SPARE_STARTS) throw error;
+    if (!isRefusal || count > reserved) throw error;
     await copy();
     return { incarnation: { boot, count }, refusal: { isFull: isDiskFull(error), failure: error } };
   }

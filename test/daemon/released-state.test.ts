@@ -104,8 +104,7 @@ test.skipIf(process.getuid?.() !== 0).each(RELEASES)('a node reads the state of 
     [1, "the nodes' own files", ''],
   ]);
   expect((await n1.client.config.show(2)).text).toContain('passwd="***"');
-  // The first start in a boot skips the counts that were spare after start 1.
-  expect(readFileSync(`${stateOf(cluster, 'n1')}/starts`, 'utf8').trim()).toBe('22');
+  expect(Number(readFileSync(`${stateOf(cluster, 'n1')}/starts`, 'utf8'))).toBe(2);
   expect(readFileSync(`${stateOf(cluster, 'n1')}/events.jsonl`, 'utf8').startsWith(before)).toBe(true);
   for (const daemon of [n1, n2]) expect(daemon.log().filter(({ level }) => level === 'error')).toEqual([]);
 });

@@ -1,6 +1,7 @@
 /** Durable state is either on disk, or the node knows that it is missing. */
 
 import { describe, expect, test } from 'vitest';
+import { readText } from '#src/base/ports.ts';
 import { createDurableDirectory } from '#src/membership/durable-directory.ts';
 import { nextIncarnation } from '#src/membership/incarnation.ts';
 import {
@@ -180,6 +181,33 @@ describe('the start counter', () => {
     disk.disk.become('ok');
     counts.push(await countOf(disk, boot(6)));
     expect(counts).toEqual(Array.from({ length: 22 }, (_, index) => index + 1));
+  });
+
+  test('repeats no count of a read-only disk after the copy is deleted', async () => {
+    const disk = testDisk();
+    const known = [{ boot: boot(5), count: await countOf(disk) }];
+    disk.disk.become('read-only');
+    const last = await countOf(disk, boot(5), known);
+    await disk.done(disk.files.remove('/run/picket/starts'));
+    await expect(countOf(disk, boot(5), known)).rejects.toMatchObject({ code: 'EROFS' });
+    disk.disk.become('ok');
+    expect(await countOf(disk, boot(5), known)).toBeGreaterThan(last);
+  });
+
+  test('requires a writable disk after version 0.3.0, whose file reserves no counts', async () => {
+    const disk = testDisk();
+    await countOf(disk);
+    await disk.done(disk.files.writeDurably(`${DIRECTORY}/starts`, Buffer.from('2\n')));
+    disk.disk.become('read-only');
+    await expect(countOf(disk)).rejects.toMatchObject({ code: 'EROFS' });
+  });
+
+  test('is stored in a form that version 0.3.0 reads', async () => {
+    const disk = testDisk();
+    const count = await countOf(disk);
+    const text = await disk.done(readText(disk.files, `${DIRECTORY}/starts`));
+    expect(text).toMatch(/^\d{1,9}\n$/);
+    expect(Number(text)).toBe(count);
   });
 
   test('skips no count after a daemon that has left no copy in this boot, which peers would report as a crash loop', async () => {
