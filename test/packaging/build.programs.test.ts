@@ -97,7 +97,7 @@ test.skipIf(missing)('all packages have the same files, which belong to root', a
   const listed = [
     await must(['sh', '-c', 'dpkg-deb --fsys-tarfile "$0" | tar -tv', deb]),
     await must(['rpm', '-qplv', rpm]),
-    await must(['tar', '-tzvf', archive]),
+    (await must(['tar', '-tzvf', archive])).replaceAll(' usr/lib/picket/new/', ' '),
   ];
   for (const text of listed) {
     const lines = text

@@ -56,8 +56,7 @@ test.each<[string, Host]>([
 test.each<[string, string, Host]>([
   ['preinst', ' has version 0.2.0', { installed: '0.2.0' }],
   ['preinst', 'n2 has version 0.1.0', { installed: '0.3.0', running: ['0.3.0', '0.1.0'] }],
-  // The .tar.gz has already replaced the files.
-  ['setup', 'n1 has version 0.2.0', { installed: '0.4.0', running: ['0.2.0', '0.3.0'], members: [] }],
+  ['setup', 'n1 has version 0.2.0', { installed: '0.3.0', running: ['0.2.0', '0.3.0'], members: [] }],
 ])('%s refuses with "%s"', async (script, cause, host) => {
   expect(await install(script, host)).toMatchObject({
     code: 1,

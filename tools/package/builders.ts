@@ -2,7 +2,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, cpSync, globSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import type { Release } from './release.ts';
 import { scriptOf } from './scripts.ts';
 import { addFile, filesOf, ROOT } from './tree.ts';
@@ -203,21 +203,25 @@ function ownedPaths(tree: string): readonly string[] {
   return [...directories, ...single].map((path) => `%attr(-, root, root) "/${path}"`);
 }
 
+/** Unpacking replaces only `setup`, which runs its checks and then moves the other files from `new` into place. */
 function buildArchive(options: BuildOptions): string {
   const { tree, version, epoch, output, quick } = options;
   const file = `${output}/picket-${version}-linux-${options.arch ?? process.arch}.tar.gz`;
-  const added = ['usr/lib/picket/setup', 'usr/lib/picket/files'].map((path) => `${tree}/${path}`);
-  const [setup = '', files = ''] = added;
-  try {
-    addFile(setup, scriptOf('setup'), 0o755, epoch);
-    addFile(files, '', 0o644, epoch);
-    addFile(files, `${filesOf(tree).join('\n')}\n`, 0o644, epoch);
-    mkdirSync(output, { recursive: true });
-    const owner = ['--owner=root:0', '--group=root:0', '--sort=name', `--mtime=@${epoch}`, '--format=gnu'];
-    const gzip = `gzip -n ${quick === true ? '-1' : '-6'}`;
-    run(options, ['tar', '-C', tree, ...owner, '-I', gzip, '-cf', file, 'usr']);
-    return file;
-  } finally {
-    for (const path of added) rmSync(path, { force: true });
-  }
+  const [setup, list, staged] = ['usr/lib/picket/setup', 'usr/lib/picket/files', 'usr/lib/picket/new'];
+  return within(options, (directory) => {
+    addFile(`${directory}/${setup}`, scriptOf('setup'), 0o755, epoch);
+    mkdirSync(`${directory}/${staged}`);
+    for (let path = staged; path !== '.'; path = dirname(path)) chmodSync(`${directory}/${path}`, 0o755);
+    try {
+      addFile(`${tree}/${list}`, `${[...filesOf(tree), setup, list].toSorted().join('\n')}\n`, 0o644, epoch);
+      const owner = ['--owner=root:0', '--group=root:0', '--sort=name', `--mtime=@${epoch}`, '--format=gnu'];
+      const gzip = `gzip -n ${quick === true ? '-1' : '-6'}`;
+      // Only the names from the tree begin with "./". S excludes the targets of symlinks.
+      const members = [`--transform=s,^\\./,${staged}/,S`, '-C', directory, 'usr', '-C', resolve(tree), './usr'];
+      run(options, ['tar', ...owner, '-I', gzip, '-cf', file, ...members]);
+      return file;
+    } finally {
+      rmSync(`${tree}/${list}`, { force: true });
+    }
+  });
 }

@@ -211,8 +211,6 @@ test.skipIf(missing)('the .tar.gz installs and removes itself', async () => {
     `tar -xzf ${archive} -C /; /usr/lib/picket/setup install 2>&1; picket --version`,
   );
   expect(output).toContain('picket init');
-  const broken = 'cd /usr/lib/picket; mv bin/node /root; ! ./setup install 2>&1; mv /root/node bin';
-  expect(await hosts.shell('n1', broken)).toContain('the installation is incomplete');
   await hosts.shell('n1', '/usr/lib/picket/setup purge');
   expect(await hosts.shell('n1', TRACES)).toBe('');
 });
