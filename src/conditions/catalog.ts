@@ -27,6 +27,7 @@ const PUBLISHED: readonly (keyof Facts)[] = [
   'node',
   'nodes',
   'alive',
+  'idle',
   'service',
   'resource',
   'link',

@@ -14,6 +14,7 @@ import {
   manual,
   type Nodes,
   requestedBy,
+  unlessIdle,
 } from './waits.ts';
 
 type Reset = { readonly reset: Advice };
@@ -26,7 +27,7 @@ export const REPORTED_WAITS = {
   'view.missing-nodes': {
     area: 'daemon',
     title: ({ nodes = [] }) => `waiting for ${nodes.join(', ')} to join`,
-    impact: () => 'no services are started',
+    impact: unlessIdle(() => 'no services are started'),
     render: ({ signs, ends }: Nodes & { signs: readonly string[]; ends: readonly Advice[] }) => ({
       cause: signs.join('; '),
       ends,
@@ -87,7 +88,7 @@ export const REPORTED_WAITS = {
     severity: 'critical',
     area: 'fencing',
     title: ({ node }) => `${node} has lost its daemon, and is not being fenced`,
-    impact: () => 'its services run unmonitored, and no service can be started or moved',
+    impact: unlessIdle(() => 'its services run unmonitored, and no service can be started or moved'),
     render: ({ node, mayFence }: Named<'node' | 'cause'> & { readonly mayFence: boolean }) => ({
       ends: [
         `${node} rejoins`,
@@ -138,8 +139,10 @@ export const REPORTED_WAITS = {
   'disk.held': {
     area: 'disk',
     title: ({ node }) => `${node} is left out of the view until it can write to its disk`,
-    impact: ({ node }) =>
-      `services keep running, but none can move or fail over, and those on ${node} are not restarted`,
+    impact: unlessIdle(
+      ({ node }) =>
+        `services keep running, but none can move or fail over, and those on ${node} are not restarted`,
+    ),
     render: ({ node }: Named<'node'>) => ({
       ends: [
         `${node} can write to its disk again`,

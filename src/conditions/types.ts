@@ -14,6 +14,8 @@ export interface Facts {
   readonly nodes?: readonly string[] | undefined;
   /** The nodes that are outside the view but still send heartbeats. */
   readonly alive?: readonly string[] | undefined;
+  /** The missing node cannot be running a service, so it delays none. */
+  readonly idle?: boolean | undefined;
   readonly service?: string | undefined;
   readonly resource?: string | undefined;
   readonly link?: string | undefined;

@@ -377,8 +377,13 @@ export function confirmsOff({ node, fencer }: LostNode): string {
   return fencer === undefined ? `${node} is confirmed off` : `${fencer} has fenced ${node}`;
 }
 
-export function failoverOnHold({ node }: Facts): string {
-  return `no services are started or recovered until ${node} is confirmed off`;
+/** The impact of a missing node, unless it is idle. */
+export function unlessIdle(impact: (facts: Facts) => string): typeof impact {
+  return (facts) => (facts.idle ? `no service depends on ${facts.node}` : impact(facts));
+}
+
+export function failoverOnHold(facts: Facts): string {
+  return unlessIdle(() => `no services are started or recovered until ${facts.node} is confirmed off`)(facts);
 }
 
 export function lost(

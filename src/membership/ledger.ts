@@ -4,7 +4,7 @@ import { compareStamps, sameIncarnation } from './epoch.ts';
 import type { Incarnation, Ledger, LedgerRecord, NodeId, NodeRecord } from './types.ts';
 
 export function toLedger(records: readonly LedgerRecord[]): Ledger {
-  return new Map(records.map((record) => [record.key, record]));
+  return records.reduce((ledger, record) => ledger.set(record.key, record), new Map<string, LedgerRecord>());
 }
 
 /** The `why` of a node record that admits a member. 0.3.0 derives an event from it, so it must not change. */
@@ -31,11 +31,12 @@ export const NODE_RECORD = kindOfFields<NodeRecord, Exclude<keyof NodeRecord, 'w
     since: is.number,
     byTime: is.optionalFlag,
     unwritable: is.optionalFlag,
+    idle: is.optionalFlag,
     before: is.optional(is.shape({ standing: is.text, since: is.number, epoch: is.number })),
   },
   details: { why: is.text },
   defaults: { since: 0, why: '' },
-  substitute: ({ byTime: _, standing, incarnation, since = 0, ...rest }) => ({
+  substitute: ({ byTime: _, idle: _idle, standing, incarnation, since = 0, ...rest }) => ({
     ...rest,
     standing: standing === 'lost' || standing === 'held' ? standing : 'member',
     incarnation,
@@ -134,6 +135,13 @@ function isOldProof(record: LedgerRecord, other: LedgerRecord): boolean {
     if (succeeds(value, later.incarnation)) return false;
   }
   return (value.incarnation?.count ?? 0) < (later.incarnation?.count ?? 0);
+}
+
+/** The records that `before` lacks. Records are immutable, so an unchanged record is the same object, and usually has the same position. */
+export function newRecords(before: Ledger, after: Ledger): readonly LedgerRecord[] {
+  if (before === after) return [];
+  const old = [...before.values()];
+  return [...after.values()].filter((record, at) => old[at] !== record && before.get(record.key) !== record);
 }
 
 /** Returns the keys of `after` whose values differ from `before`. */

@@ -63,6 +63,8 @@ export interface NodeRecord {
   readonly byTime?: true;
   /** Held because its state disk refuses writes. */
   readonly unwritable?: true;
+  /** Proven to run nothing, so no service waits for it. See cluster/ledger/idle-nodes.ts. */
+  readonly idle?: true;
   /**
    * For a member that has returned after being lost: its previous state, and the view that recorded that state. A lost
    * node has it if a startup has distrusted the proof that this boot of the node was off.

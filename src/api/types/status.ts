@@ -60,6 +60,7 @@ export const Condition = schemaOf<ReportedCondition>()(
     cause: optional(text('The underlying error or reason')),
     since: optional(time()),
     until: optional(nullable(time('When a wait ends automatically'))),
+    idle: optional(flag('The missing node cannot be running a service, so it delays none')),
     distrusted: optional(flag('The fence device reported a live node as off')),
     onlyDamage: optional(flag('No backup run has failed, but a stored backup is damaged or missing')),
     retries: optional(flag('A failed operation is retried at `until`, and may fail again')),

@@ -15,6 +15,7 @@ import { createDirectives } from '#src/cluster/ledger/directives.ts';
 import type { LetIn } from '#src/cluster/ledger/fence-record.ts';
 import { whyCannotStart } from '#src/cluster/ledger/fitness-records.ts';
 import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
+import { isIdle } from '#src/cluster/ledger/idle-nodes.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { faultText, regainedByMove } from '#src/cluster/ledger/network-records.ts';
 import { settleReboots } from '#src/cluster/ledger/reboot-records.ts';
@@ -128,9 +129,9 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   }
 
   function absentNodes(): string | undefined {
-    const held = deps.held();
+    const held = deps.held().filter((id) => !isIdle(ledger, id));
     if (held.length > 0) return heldReason(held, ledger, nodeName);
-    const lost = fences.lost();
+    const lost = fences.lost().filter((id) => !isIdle(ledger, id));
     if (lost.length === 0) return undefined;
     return `${lost.map(nodeName).join(', ')} ${lost.length === 1 ? 'is' : 'are'} lost and not fenced yet`;
   }

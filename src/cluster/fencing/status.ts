@@ -110,10 +110,12 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
   const isOpen = run === undefined || run.attempts > 0 || run.state === 'waiting';
   // With the watchdog as the only method, the fence record itself describes the wait.
   const terms = fence.length > 1 && fencesItself(config.nodes, id) ? countedOn(ledger, id) : undefined;
+  const { since, idle } = nodeRecord(ledger, id);
   const facts = {
     node: name,
     alive: isAlive ? [name] : undefined,
-    since: nodeRecord(ledger, id).since,
+    since,
+    idle,
     fencer: run && nameOfNode(config.nodes, run.by),
     hasServices: servicesOn(id, config, ledger).length > 0,
     signs: isOpen
@@ -130,11 +132,12 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
     ],
   };
   if (run?.spared && input.peers.some((peer) => peer.id === id && peer.heartbeat?.unwritable))
-    return condition('disk.held', { node: name, since: facts.since });
+    return condition('disk.held', { node: name, since, idle });
   if (run?.spared)
     return condition('fence.spared', {
       node: name,
-      since: facts.since,
+      since,
+      idle,
       cause: run.lastError,
       mayFence: input.quorum.quorate,
     });

@@ -27,6 +27,7 @@ import { withHighestConfig } from './config-record.ts';
 import { directiveChanges } from './directive-effects.ts';
 import { inMaintenance } from './directive-records.ts';
 import { FROM_CONFIG } from './directive-versions.ts';
+import { provesIdle } from './idle-nodes.ts';
 import { withRepairs } from './invalid-records.ts';
 import { withForeignFields } from './kept-fields.ts';
 import { mergeWithDirectives } from './merge-directives.ts';
@@ -123,13 +124,21 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
   const config = withRetired(given.config, base);
   const context = { ...given, config };
   const changes = new Map<string, unknown>();
-  for (const [id, record] of nodeChanges(input, context, base)) changes.set(nodeKey(id), record);
+  const records = nodeChanges(input, context, base);
+  for (const [id, record] of records) changes.set(nodeKey(id), record);
+  const upgraded = given.isUpgraded && upgradedNodes(base, input.members, given.isUpgraded);
+  for (const node of config.nodes) {
+    const { idle, ...record } = records.get(node.id) ?? nodeRecord(base, node.id);
+    // The previous release would keep the proof without checking it.
+    const isIdle = nodes.every((id) => upgraded?.includes(id)) && provesIdle(node, input, config);
+    if (isIdle || idle) changes.set(nodeKey(node.id), { ...record, ...(isIdle && { idle: true }) });
+  }
   // A node that left has stopped its watchdog and may be unable to arm it again in the same boot, so its watchdog
   // record is removed until it reports a new one.
   for (const { id } of input.members)
     if (nodeRecord(base, id).standing === 'left' && base.has(watchdogKey(id)))
       changes.set(watchdogKey(id), null);
-  if (given.isUpgraded) changes.set(UPGRADED_KEY, upgradedNodes(base, input.members, given.isUpgraded));
+  if (upgraded) changes.set(UPGRADED_KEY, upgraded);
   const voters = input.acceptances.filter(({ member }) => partnerOf(config.nodes, member.id) !== undefined);
   const role = isWitnessedPair(config) ? withNextVote(input.epoch, voters) : undefined;
   if (role !== undefined) changes.set(WITNESS_ROLE_KEY, role);

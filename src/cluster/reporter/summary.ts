@@ -2,11 +2,13 @@
  * The members and services, read directly from the view and the ledger. The status part adds the details. Without it,
  * this is the whole status, so that the commands for a repair keep working.
  */
+
 import type { Readiness } from '#src/api/types/readiness.ts';
 import type { NodeStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
+import { isIdle } from '#src/cluster/ledger/idle-nodes.ts';
 import { isSpared, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { readClusterId } from '#src/cluster/ledger/reporting-keys.ts';
 import { nodesToUpgrade } from '#src/cluster/ledger/upgrade.ts';
@@ -86,9 +88,9 @@ export function clusterFields(
   input: SummaryInput,
 ): Omit<StatusDocument, 'nodes' | 'services' | 'fences' | 'waits' | 'warnings'> {
   const { config, view, ledger } = input;
-  const lost = lostAmong(config.nodes, ledger).map(({ name }) => name);
+  const lost = lostAmong(config.nodes, ledger).flatMap(({ id, name }) => (isIdle(ledger, id) ? [] : name));
   const awaited = config.nodes.some(({ id }) => isSpared(ledger, id)) ? 'rejoin' : 'be fenced';
-  const held = heldNodes(input);
+  const held = heldNodes(input).filter((id) => !isIdle(ledger, id));
   const { quorate } = input.quorum;
   const blocked = quorate
     ? lost.length === 0

@@ -2,6 +2,7 @@
 
 import type { NodeReadiness, ReadinessCause } from '#src/api/types/readiness.ts';
 import { directive, inMaintenance, LOCK } from '#src/cluster/ledger/directive-records.ts';
+import { isIdle } from '#src/cluster/ledger/idle-nodes.ts';
 import { warningsOf } from '#src/cluster/ledger/warning-records.ts';
 import { awaitsDrill, fencesItself } from '#src/cluster/ledger/watchdog-terms.ts';
 import { votesWithout } from '#src/cluster/ledger/witness-role.ts';
@@ -192,7 +193,7 @@ function commonCauses({ config, ledger, unsettled }: VerdictInput): readonly Cau
       text: 'the cluster is locked',
       ...fixedBy(advise`run: ${picket('unlock')}`),
     });
-  for (const { id, name: node } of config.nodes) {
+  for (const { id, name: node } of config.nodes.filter((one) => !isIdle(ledger, one.id))) {
     const { standing, unwritable } = nodeRecord(ledger, id);
     const state =
       standing === 'held' ? 'is restarting its daemon' : unsettled.find(([one]) => one === id)?.[1];

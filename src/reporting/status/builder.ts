@@ -1,4 +1,5 @@
 /** Builds the status document from the ledger and this node's own observations. */
+
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
 import type { OperationKind } from '#src/api/types/in-progress.ts';
 import type { NodeHealth, NodeStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
@@ -11,6 +12,7 @@ import { unstoredWarnings } from '#src/cluster/health/unstored.ts';
 import { isRebootPending, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { whyCannotStart } from '#src/cluster/ledger/fitness-records.ts';
 import { healthRecord, UNFENCE_CHECK } from '#src/cluster/ledger/health-records.ts';
+import { isIdle } from '#src/cluster/ledger/idle-nodes.ts';
 import { invalidRecordWarnings } from '#src/cluster/ledger/invalid-records.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { powerOnOf, serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -349,7 +351,8 @@ function holdWaits(input: StatusInput): readonly Condition[] {
     const hold = holds.find(({ node }) => node === id);
     const since = hold?.since ?? nodeRecord(ledger, id).since;
     const node = nameOfNode(config.nodes, id);
-    if (nodeRecord(ledger, id).unwritable === true) return condition('disk.held', { node, since });
+    const { unwritable, idle } = nodeRecord(ledger, id);
+    if (unwritable) return condition('disk.held', { node, since, idle });
     return condition('daemon.held', { node, since, until: hold?.until });
   });
 }
@@ -357,7 +360,7 @@ function holdWaits(input: StatusInput): readonly Condition[] {
 /** The waits of individual services. A fence, lock, maintenance or shutdown that blocks all services is listed once instead. */
 function waitsOfServices(input: StatusInput): readonly Condition[] {
   const { view, ledger, config } = input;
-  const isLost = lostAmong(config.nodes, ledger).length > 0;
+  const isLost = lostAmong(config.nodes, ledger).some(({ id }) => !isIdle(ledger, id));
   if (view === undefined || isLost || directiveReason(ledger) !== '') return [];
   const members = view.members.map(({ id }) => id);
   const entry = (id: string): ServiceEntry | undefined => serviceEntry(ledger, id);

@@ -1,5 +1,6 @@
 /** Merging the ledger of a new view: reports win, operator directives survive, and missing nodes are lost. */
 import { describe, expect, test } from 'vitest';
+import { isIdle } from '#src/cluster/ledger/idle-nodes.ts';
 import { findDoubts, type MergeContext, mergeView } from '#src/cluster/ledger/merge-view.ts';
 import { type FenceRecord, fenceRecords, newFence, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { countedOn, watchdogKey } from '#src/cluster/ledger/watchdog-terms.ts';
@@ -538,4 +539,65 @@ test("a joining node's predecessors are the incarnations that it has stored itse
   const first = { ...acceptance(1, 'stopped'), known: [member(2, incarnation(7))] };
   const second = { ...acceptance(2, 'stopped'), known: [member(1), member(2, incarnation(8))] };
   expect(nodeRecord(merge([first, second]), 2).predecessors).toEqual([incarnation(8)]);
+});
+
+describe('a node without a vote on which no service is allowed', () => {
+  const { config } = CONTEXT;
+  const nodes = config.nodes.slice(0, 3).map((node) => ({ ...node, votes: node.id === 3 ? 0 : 1 }));
+  const services = config.services.map((one) => ({
+    ...one,
+    nodes: nodes.slice(0, 2).map(({ name }) => name),
+  }));
+  const context = { config: { ...config, nodes, services }, isUpgraded: () => true };
+  const together = merge(
+    [1, 2, 3].map((id) => acceptance(id, 'stopped')),
+    { context },
+  );
+  const isIdleAfter = (ledgers: readonly Ledger[], { startUp = false, ...changes } = {}) => {
+    const acceptances = ledgers.map((ledger, index) => acceptance(index + 1, 'stopped', ledger));
+    return isIdle(merge(acceptances, { startUp, context: { ...context, ...changes } }), 3);
+  };
+
+  test('is idle once it is missing', () => {
+    expect([isIdle(together, 3), isIdleAfter([together, together]), isIdleAfter([together])]).toEqual([
+      false,
+      true,
+      true,
+    ]);
+  });
+
+  test('stays idle at startup only if both voters are present', () => {
+    const startUp = true;
+    expect([isIdleAfter([together, together], { startUp }), isIdleAfter([together], { startUp })]).toEqual([
+      true,
+      false,
+    ]);
+  });
+
+  test('is not idle again after a voter has started alone', () => {
+    const alone = merge([acceptance(1, 'stopped', together)], {
+      startUp: true,
+      context: { ...context, mayFence: false },
+    });
+    expect([isIdleAfter([alone]), isIdleAfter([alone, together])]).toEqual([false, false]);
+  });
+
+  test('is not idle if it has reported a service', () => {
+    const reports = [acceptance(1, 'stopped'), acceptance(2, 'stopped'), acceptance(3, 'may-run')];
+    const ledger = merge(reports, { context });
+    expect(isIdleAfter([ledger, ledger])).toBe(false);
+  });
+
+  test('is not idle if any ledger has a service on it, even with a lower stamp', () => {
+    const onThird = new Map([...together, [WEB, web(entry('started', { owner: 3 }))]]);
+    expect(isIdleAfter([together, onThird])).toBe(false);
+  });
+
+  test.each([
+    ['has a vote', { config: { ...config, nodes: config.nodes.slice(0, 3), services } }],
+    ['may run a service', { config: { ...config, nodes } }],
+    ['has a peer with the previous release', { isUpgraded: (id: number) => id === 1 }],
+  ])('is not idle if it %s', (_, changes) => {
+    expect(isIdleAfter([together, together], changes)).toBe(false);
+  });
 });
