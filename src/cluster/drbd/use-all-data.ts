@@ -12,6 +12,7 @@ import type { Waiver } from '#src/cluster/commands/waiver.ts';
 import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
 import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
 import { deviceFaults } from '#src/cluster/ledger/device-records.ts';
+import { isIdle } from '#src/cluster/ledger/idle-nodes.ts';
 import { awaitsFence, lastFenceFacts, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { mayFenceWithoutView } from '#src/cluster/ledger/votes.ts';
 import { warningsOf } from '#src/cluster/ledger/warning-records.ts';
@@ -25,7 +26,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { findNode, nameOfNode } from '#src/config/node-names.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
-import { nodeRecord } from '#src/membership/ledger.ts';
+import { lostAmong, nodeRecord } from '#src/membership/ledger.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { KnownPrerequisite } from '#src/resources/node/local-types.ts';
@@ -362,9 +363,14 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
           `no disk on ${self.name} has a complete copy that is waiting for a missing peer`,
       );
     const resources = usable.map(({ resource }) => resource);
-    const peers = config().nodes.filter(({ id }) =>
+    const holders = config().nodes.filter(({ id }) =>
       usable.some((one) => one.peers.some((peer) => peer.id === id)),
     );
+    // A lost node without a copy would still prevent the starts.
+    const lost = lostAmong(config().nodes, ledger()).filter(
+      (one) => !isIdle(ledger(), one.id) && !whyAlive(one),
+    );
+    const peers = [...new Set([...holders, ...lost])];
     const [alive] = peers.flatMap((peer) => whyAlive(peer) ?? []);
     if (alive !== undefined)
       return result('FAIL', `${alive}; DRBD determines the current copies once it has connected`);
@@ -382,7 +388,10 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     // A copy may have become usable once its peer was recorded as off.
     const remaining = resources.filter((resource) => undecided().includes(resource));
     if (remaining.length === 0)
-      return result('SUCCESS', `${names} is recorded as off, and no copy had to be chosen${rest}`);
+      return result(
+        'SUCCESS',
+        `${names} ${peers.length === 1 ? 'is' : 'are'} recorded as off, and no copy had to be chosen${rest}`,
+      );
     const chosen = await deps.choice().decide(remaining, request);
     return { ...chosen, message: `${chosen.message}${rest}` };
   }

@@ -21,10 +21,10 @@ export function declareDrbd(program: Command, end: End): void {
     .command('use-data [resource] [node]')
     .usage('[options] <resource> <node> | --all <node>')
     .description("use a node's copy of the data when its peer does not return")
-    .option('--all', 'power off the missing peer, and use the copies of all disks that are waiting for it')
+    .option('--all', 'power off the missing nodes, and use the copies of all disks that are waiting for them')
     .option(
       '--confirm-down',
-      'with --all: confirm that the peer is off, if its fence device or the witness does not respond',
+      'with --all: confirm that they are off, if a fence device or the witness does not respond',
     )
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--json', 'print JSON')
