@@ -153,6 +153,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     isTakingOver: () => watchdog?.isTakingOver() === true,
     hasFeeder: () => watchdog?.hasFeeder() === true,
     runsAnything,
+    hasSuspendedIo: () => deps.local.prerequisites.known('drbd').some(({ replica }) => replica?.frozen),
   });
   const ping = createPingWatch({ config, commands, clock, emit });
   const reachesWitness = (): boolean => watch.status()?.reachable === true;

@@ -13,6 +13,8 @@ export interface StartUpFenceFacts {
   readonly holders: readonly NodeId[];
   /** This node runs no services, so it loses none by waiting without a view. */
   readonly isIdle: boolean;
+  /** See QuorumWatchDeps. */
+  readonly hasSuspendedIo: boolean;
   /** Whether a fence could hit working services. */
   readonly mayBeServing: (node: NodeId) => boolean;
   /** Whether the node cannot write its ledger, but its services work. */
@@ -27,6 +29,7 @@ export function allowsStartUpFence({
   self,
   holders,
   isIdle,
+  hasSuspendedIo,
   mayBeServing,
   servesWithoutLedger,
   keeperBoot,
@@ -49,7 +52,8 @@ export function allowsStartUpFence({
   const isHeld = (id: NodeId): boolean => ['member', 'held'].includes(nodeRecord(ledger, id).standing);
   const isSpared = isIdle && peers.some((id) => servesWithoutLedger(id) && !isHeld(id));
   const isServingAlone = hasUnknownView || isSpared || (hasRunAlone && peers.some(mayBeServing));
-  if (!isServingAlone) return true;
+  // A node that has kept a Primary has not been replaced, and the view spares its peer if possible.
+  if (!isServingAlone || hasSuspendedIo) return true;
   // This node's ledger does not list the services that the peer has taken over, so they would appear to be down.
   if (peers.some((id) => keeperBoot(id) !== undefined)) return false;
   return !services.flatMap(startOrder).some(({ type }) => type === 'drbd');

@@ -43,6 +43,8 @@ export interface QuorumWatchDeps
   /** Whether a feeder process holds the watchdog. Its lease can be shorter than the time between two views. */
   readonly hasFeeder: () => boolean;
   readonly runsAnything: () => boolean;
+  /** Whether DRBD has suspended a Primary on this node until its peer is fenced. */
+  readonly hasSuspendedIo: () => boolean;
   readonly watches?: () => {
     readonly hosts: Pick<HostWatch, 'answering'>;
     readonly powerUp: Pick<PowerUp, 'reading' | 'bootTimeLeft'>;
@@ -187,6 +189,8 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       return true;
     const { reachable = false, lastVotes = [] } = client?.state ?? {};
     if (!reachable && !allVote) return false;
+    // A node is removed only after it has stopped everything.
+    if (members.length === 1 && deps.hasSuspendedIo()) return true;
     const own = lastVotes.filter(({ node }) => members.includes(node));
     // A witness that has forgotten these members may have forgotten the successor too.
     const isHarmless = (node: NodeId): boolean =>
@@ -225,6 +229,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       self: self.id,
       holders: client?.state.holders ?? [],
       isIdle: !deps.runsAnything(),
+      hasSuspendedIo: deps.hasSuspendedIo(),
       mayBeServing,
       servesWithoutLedger(node) {
         const { state, heartbeat } = deps.membership().peer(node) ?? {};

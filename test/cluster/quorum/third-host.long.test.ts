@@ -214,29 +214,47 @@ describe('a pair with a witness and a third host', () => {
     await untilOn(world, 2);
   });
 
-  test.each(
-    sample(
-      [
-        [600, 'picket drbd use-data --all node2 --confirm-down'],
-        [60_000, 'picket confirm-down node3'],
-      ],
-      2,
-    ),
-  )('needs one command if a voter drops out %i ms after the third host: %s', async (ms, command) => {
-    const world = await started(initial(3, { drbd: true }));
+  test.each(sample([600, 60_000], 2))(
+    'continues if a voter drops out %i ms after the third host',
+    async (ms) => {
+      const world = await started(initial(3, { drbd: true }));
+      pullCords(world, 3);
+      await world.run(ms);
+      world.apply({ kind: 'disk', node: 2, mode: 'read-only' });
+      await world.run(19_000);
+      world.apply({ kind: 'device', node: 1, mode: 'drops-on', ms: 3_600_000 });
+      world.apply({ kind: 'power-off', node: 1 });
+      await world.run(40_000);
+      world.apply({ kind: 'disk', node: 2, mode: 'ok' });
+      await untilOn(world, 2);
+      expect(world.host(2).losses).toBe(0);
+    },
+  );
+
+  /** Nothing can prove that node 3 is off. */
+  async function withUnfencedThird(xml: string): Promise<World> {
+    const world = await started(xml);
     pullCords(world, 3);
-    await world.run(ms);
-    world.apply({ kind: 'disk', node: 2, mode: 'read-only' });
-    await world.run(19_000);
-    world.apply({ kind: 'device', node: 1, mode: 'drops-on', ms: 3_600_000 });
-    world.apply({ kind: 'power-off', node: 1 });
-    await world.run(40_000);
-    world.apply({ kind: 'disk', node: 2, mode: 'ok' });
-    await world.run(90_000);
-    expect(statusOf(world, 2).conditions?.flatMap(({ steps }) => steps.map(commandLine))).toContain(command);
-    world.apply({ kind: 'follow-advice', node: 2, command });
-    await untilOn(world, 2);
-    expect(world.host(2).losses).toBe(0);
+    await world.run(30_000);
+    return world;
+  }
+
+  test('fails over next to an unfenced third host on which no service is allowed', async () => {
+    const world = await withUnfencedThird(initial(3, { drbd: true, self: false }));
+    const wait = statusOf(world, 1).conditions?.find(({ code }) => code === 'fence.failed');
+    expect(wait).toMatchObject({ node: 'node3', idle: true });
+    world.apply({ kind: 'device', node: 2, mode: 'drops-on', ms: 3_600_000 });
+    world.apply({ kind: 'power-off', node: 2 });
+    await untilOn(world, 1);
+    expect(statusOf(world, 1).nodes[2]?.standing).toBe('lost');
+  });
+
+  test('waits for an unfenced third host that may run a service', async () => {
+    const world = await withUnfencedThird(initial(3, { self: false }));
+    world.apply({ kind: 'device', node: 2, mode: 'drops-on', ms: 3_600_000 });
+    world.apply({ kind: 'power-off', node: 2 });
+    await world.run(60_000);
+    expect(places(world)).toEqual(['1', '', '']);
   });
 
   test('does not fence a voter that has left after an outage of a required witness', async () => {
