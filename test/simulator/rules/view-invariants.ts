@@ -3,7 +3,7 @@
  * may identify two views. Epochs are compared with epochs.ts, so that a bug in the daemon's comparison is detected.
  */
 import type { Millis } from '#src/base/ports.ts';
-import { witnessRole } from '#src/cluster/ledger/witness-role.ts';
+import { type WitnessRole, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
@@ -71,6 +71,14 @@ function follows(record: LedgerRecord | undefined, own: LedgerRecord | undefined
   );
 }
 
+/** Every sample checks the quorum, but the stored state rarely changes. */
+const roles = new WeakMap<DurableState, WitnessRole>();
+
+function roleIn(state: DurableState | 'damaged' | undefined): WitnessRole {
+  if (typeof state !== 'object') return {};
+  return roles.getOrInsertComputed(state, ({ records }) => witnessRole(toLedger(records)));
+}
+
 export function createViewInvariants({
   config,
   hosts,
@@ -102,15 +110,12 @@ export function createViewInvariants({
     const state = config().quorum.witness?.optional === true ? stored(id) : undefined;
     // A damaged file does not affect a running daemon.
     if (state === 'damaged') return true;
-    return witnessRole(toLedger(state?.records ?? [])).independent?.includes(incarnation.boot) === true;
+    return roleIn(state).independent?.includes(incarnation.boot) === true;
   }
 
   /** Whether the member has stored that an operator confirmed all nodes down, except for a group that is mostly present. */
   function hasWaiver({ id, incarnation }: Member, present: ReadonlySet<number>): boolean {
-    const state = stored(id);
-    const { survivors = [], independent = [] } = witnessRole(
-      toLedger(typeof state === 'object' ? state.records : []),
-    );
+    const { survivors = [], independent = [] } = roleIn(stored(id));
     return (
       independent.includes(incarnation.boot) &&
       2 * survivors.filter((one) => present.has(one)).length > survivors.length
