@@ -1,39 +1,29 @@
 /** Decides whether a node without a view may use the witness's vote to fence a peer that has not joined. */
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { HostWatch } from '#src/cluster/fencing/host-watch.ts';
+import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
+import { mayFollowBlackout } from '#src/cluster/ledger/power-intent.ts';
 import { hasHandedOver, isWitnessedPair, mayRunIndependently } from '#src/cluster/ledger/witness-role.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { isHeard } from '#src/membership/peer-machine.ts';
+import type { Member, NodeId } from '#src/membership/types.ts';
 
-export interface StartUpFenceFacts {
-  readonly config: ClusterConfig;
-  readonly ledger: Ledger;
-  readonly self: NodeId;
-  /** The members of the last view that had the vote, according to the witness. */
-  readonly holders: readonly NodeId[];
-  /** This node runs no services, so it loses none by waiting without a view. */
-  readonly isIdle: boolean;
-  /** See QuorumWatchDeps. */
-  readonly hasSuspendedIo: boolean;
-  /** Whether a fence could hit working services. */
-  readonly mayBeServing: (node: NodeId) => boolean;
-  /** Whether the node cannot write its ledger, but its services work. */
-  readonly servesWithoutLedger: (node: NodeId) => boolean;
-  /** See MissingDaemons. */
-  readonly keeperBoot: (node: NodeId) => string | undefined;
+export interface StartUpFenceDeps extends Pick<NodeContext, 'config' | 'membership'> {
+  readonly self: Member;
+  readonly runsAnything: () => boolean;
+  /** Whether DRBD has suspended a Primary on this node until its peer is fenced. */
+  readonly hasSuspendedIo: () => boolean;
+  readonly watches?: () => {
+    readonly hosts: Pick<HostWatch, 'answering'>;
+    readonly powerUp: Pick<PowerUp, 'reading' | 'bootTimeLeft'>;
+  };
 }
 
-export function allowsStartUpFence({
-  config,
-  ledger,
-  self,
-  holders,
-  isIdle,
-  hasSuspendedIo,
-  mayBeServing,
-  servesWithoutLedger,
-  keeperBoot,
-}: StartUpFenceFacts): boolean {
+/** `holders` are the members of the last view that had the vote, according to the witness. */
+export function allowsStartUpFence(deps: StartUpFenceDeps, holders: readonly NodeId[]): boolean {
+  const [config, membership, self] = [deps.config(), deps.membership(), deps.self.id];
+  const { ledger } = membership.agreement;
   const { nodes, quorum, services } = config;
   const peers = nodes.flatMap(({ id }) => (id === self ? [] : id));
   const isPeerIndependent = peers.some((id) => mayRunIndependently(ledger, id));
@@ -44,17 +34,34 @@ export function allowsStartUpFence({
   const hasRunAlone = isPeerIndependent || (holders.length > 0 && !holders.includes(self));
   // The witness has no record of a peer that has waived it, but the peer's keeper reveals a view without this node.
   const hasUnknownView = peers.some((id) => {
-    const boot = keeperBoot(id);
+    const boot = membership.keeperBoot(id);
     return boot !== undefined && boot !== nodeRecord(ledger, id).incarnation?.boot;
   });
   // A peer that cannot write forms no view, so nothing records that it has continued without this node.
   // If the ledger still shows that peer as present, the view holds it instead of fencing it.
-  const isHeld = (id: NodeId): boolean => ['member', 'held'].includes(nodeRecord(ledger, id).standing);
-  const isSpared = isIdle && peers.some((id) => servesWithoutLedger(id) && !isHeld(id));
-  const isServingAlone = hasUnknownView || isSpared || (hasRunAlone && peers.some(mayBeServing));
+  const servesUnrecorded = (id: NodeId): boolean => {
+    const { state, heartbeat } = membership.peer(id) ?? {};
+    const isHeld = ['member', 'held'].includes(nodeRecord(ledger, id).standing);
+    return isHeard(state) && heartbeat?.unwritable === true && heartbeat.servesNothing !== true && !isHeld;
+  };
+  const isSpared = !deps.runsAnything() && peers.some(servesUnrecorded);
+  const isServingAlone =
+    hasUnknownView || isSpared || (hasRunAlone && peers.some((id) => mayServe(deps, id)));
   // A node that has kept a Primary has not been replaced, and the view spares its peer if possible.
-  if (!isServingAlone || hasSuspendedIo) return true;
+  if (!isServingAlone || deps.hasSuspendedIo()) return true;
   // This node's ledger does not list the services that the peer has taken over, so they would appear to be down.
-  if (peers.some((id) => keeperBoot(id) !== undefined)) return false;
+  if (peers.some((id) => membership.keeperBoot(id) !== undefined)) return false;
   return !services.flatMap(startOrder).some(({ type }) => type === 'drbd');
+}
+
+/** Whether a fence could hit working services. */
+function mayServe({ membership, watches, self }: StartUpFenceDeps, node: NodeId): boolean {
+  const peer = membership().peer(node);
+  if (isHeard(peer?.state)) return peer?.heartbeat?.contained !== true;
+  if (watches === undefined) return false;
+  const { hosts, powerUp } = watches();
+  if (membership().keeperBoot(node) !== undefined || hosts.answering().has(node)) return true;
+  // A host that only has power may hang in its boot, so it gets one boot time. After a blackout, the fence waits that long.
+  if (mayFollowBlackout(membership().agreement.ledger, self)) return false;
+  return (powerUp.reading(node) ?? 'on') === 'on' && powerUp.bootTimeLeft(node) > 0;
 }

@@ -5,9 +5,6 @@
 import type { WitnessStatus } from '#src/api/types/status.ts';
 import type { Clock, Datagrams, Millis, Random } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { HostWatch } from '#src/cluster/fencing/host-watch.ts';
-import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
-import { mayFollowBlackout } from '#src/cluster/ledger/power-intent.ts';
 import { votesOn, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -16,16 +13,13 @@ import { hasSpareWitness } from '#src/config/membership/quorum.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
-import { isHeard } from '#src/membership/peer-machine.ts';
 import { hasMajority, judgeQuorum, type QuorumVerdict, type Votes } from '#src/membership/quorum.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 import { createWitnessClient, type Wish, type WitnessClient } from '#src/membership/witness-client.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
-import { allowsStartUpFence } from './start-up-fence.ts';
+import { allowsStartUpFence, type StartUpFenceDeps } from './start-up-fence.ts';
 
-export interface QuorumWatchDeps
-  extends Pick<NodeContext, 'log' | 'config' | 'membership' | 'nodeName' | 'emit'> {
-  readonly self: Member;
+export interface QuorumWatchDeps extends StartUpFenceDeps, Pick<NodeContext, 'log' | 'nodeName' | 'emit'> {
   readonly keys: ClusterKeys;
   /** See Votes.unsettled. */
   readonly unsettledVoters: () => readonly NodeId[];
@@ -42,13 +36,6 @@ export interface QuorumWatchDeps
   readonly isTakingOver: () => boolean;
   /** Whether a feeder process holds the watchdog. Its lease can be shorter than the time between two views. */
   readonly hasFeeder: () => boolean;
-  readonly runsAnything: () => boolean;
-  /** Whether DRBD has suspended a Primary on this node until its peer is fenced. */
-  readonly hasSuspendedIo: () => boolean;
-  readonly watches?: () => {
-    readonly hosts: Pick<HostWatch, 'answering'>;
-    readonly powerUp: Pick<PowerUp, 'reading' | 'bootTimeLeft'>;
-  };
 }
 
 export interface QuorumWatch {
@@ -211,33 +198,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     return order > 0 || (order === 0 && holders.length !== members.length);
   }
 
-  function mayBeServing(node: NodeId): boolean {
-    const peer = deps.membership().peer(node);
-    if (isHeard(peer?.state)) return peer?.heartbeat?.contained !== true;
-    if (deps.watches === undefined) return false;
-    const { hosts, powerUp } = deps.watches();
-    if (deps.membership().keeperBoot(node) !== undefined || hosts.answering().has(node)) return true;
-    // A host that only has power may hang in its boot, so it gets one boot time. After a blackout, the fence waits that long.
-    if (mayFollowBlackout(deps.membership().agreement.ledger, self)) return false;
-    return (powerUp.reading(node) ?? 'on') === 'on' && powerUp.bootTimeLeft(node) > 0;
-  }
-
-  function mayFenceAtStartUp(): boolean {
-    return allowsStartUpFence({
-      config: deps.config(),
-      ledger: deps.membership().agreement.ledger,
-      self: self.id,
-      holders: client?.state.holders ?? [],
-      isIdle: !deps.runsAnything(),
-      hasSuspendedIo: deps.hasSuspendedIo(),
-      mayBeServing,
-      servesWithoutLedger(node) {
-        const { state, heartbeat } = deps.membership().peer(node) ?? {};
-        return isHeard(state) && heartbeat?.unwritable === true && heartbeat.servesNothing !== true;
-      },
-      keeperBoot: deps.membership().keeperBoot,
-    });
-  }
+  const mayFenceAtStartUp = (): boolean => allowsStartUpFence(deps, client?.state.holders ?? []);
 
   function wanted(): Wish | undefined {
     const { agreement } = deps.membership();

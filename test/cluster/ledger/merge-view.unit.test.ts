@@ -553,7 +553,10 @@ describe('a node without a vote on which no service is allowed', () => {
     [1, 2, 3].map((id) => acceptance(id, 'stopped')),
     { context },
   );
-  const isIdleAfter = (ledgers: readonly Ledger[], { startUp = false, ...changes } = {}) => {
+  const isIdleAfter = (
+    ledgers: readonly Ledger[],
+    { startUp = false, ...changes }: Partial<MergeContext> & { startUp?: boolean } = {},
+  ) => {
     const acceptances = ledgers.map((ledger, index) => acceptance(index + 1, 'stopped', ledger));
     return isIdle(merge(acceptances, { startUp, context: { ...context, ...changes } }), 3);
   };
