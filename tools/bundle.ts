@@ -15,13 +15,14 @@ const directory = resolve(process.argv[2] ?? `${ROOT}/dist`);
 const REQUIRE = `import { createRequire as picketRequire } from 'node:module'; const require = picketRequire(import.meta.url);`;
 
 /**
- * Importing node:http evaluates all its exports, and its WebSocket export loads all of `fetch`. That costs 20 ms and
- * several megabytes in each program and thread. As a CommonJS module, it loads only the exports that are used.
+ * An import of a Node.js module runs at startup even if only a rare command needs it, and evaluates all its exports. For
+ * node:http, that loads all of `fetch`, which costs 20 ms and several megabytes in each program and thread. As a CommonJS
+ * module, it is loaded with the code that uses it, and so are its exports.
  */
-const httpOnDemand: Plugin = {
-  name: 'http-on-demand',
+const builtinsOnDemand: Plugin = {
+  name: 'builtins-on-demand',
   setup(bundler) {
-    bundler.onResolve({ filter: /^node:http$/ }, ({ path }) => ({ path, namespace: 'on-demand' }));
+    bundler.onResolve({ filter: /^node:/ }, ({ path }) => ({ path, namespace: 'on-demand' }));
     bundler.onLoad({ filter: /./, namespace: 'on-demand' }, ({ path }) => ({
       contents: `module.exports = process.getBuiltinModule('${path}');`,
     }));
@@ -29,7 +30,7 @@ const httpOnDemand: Plugin = {
 };
 
 rmSync(directory, { recursive: true, force: true });
-const { metafile } = await build({
+const { metafile, outputFiles } = await build({
   absWorkingDir: ROOT,
   entryPoints: {
     picketd: 'src/apps/daemon/picketd.ts',
@@ -52,13 +53,12 @@ const { metafile } = await build({
   },
   outdir: directory,
   outExtension: { '.js': '.mjs' },
-  chunkNames: 'chunks/[name]-[hash]',
+  // Each program is one file. With shared chunks, a command would spend most of its startup on loading 100 to 200 files.
   bundle: true,
-  splitting: true,
   format: 'esm',
   platform: 'node',
   target: 'node26',
-  plugins: [httpOnDemand],
+  plugins: [builtinsOnDemand],
   // Only a checkout compiles the web page at run time.
   external: ['./compile-page.ts'],
   define: {
@@ -71,11 +71,16 @@ const { metafile } = await build({
   minifySyntax: true,
   legalComments: 'none',
   metafile: true,
+  write: false,
   logLevel: 'warning',
 });
 
+mkdirSync(`${directory}/page`, { recursive: true });
+// esbuild does not escape regular expressions, and one wide character makes V8 keep a whole program in two bytes per character.
+const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+for (const { path, text } of outputFiles) writeFileSync(path, text.replace(/[\u0080-\uffff]/g, escaped));
+
 const page = await compilePage();
-mkdirSync(`${directory}/page`);
 for (const [name, contents] of page.files) writeFileSync(`${directory}/page/${name}`, contents);
 
 // The licenses of the bundled packages must be distributed with their code.

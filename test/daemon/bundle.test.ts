@@ -32,7 +32,6 @@ test('contains only the programs and their licenses', async () => {
   expect(names.sort()).toEqual([
     ...[
       'LICENSES.txt',
-      'chunks',
       'clear-demo.mjs',
       'clustat.mjs',
       'clusvcadm.mjs',

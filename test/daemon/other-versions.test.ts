@@ -1,5 +1,5 @@
 /** Operator directives survive a downgrade and an upgrade, and state written by a newer version does no harm. */
-import { cpSync, globSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { decode, encode } from '#src/membership/ledger-store.ts';
@@ -88,12 +88,10 @@ function installLater(directory: string): void {
   cpSync(`${PICKET_HOME}/dist`, `${directory}/dist`, { recursive: true });
   const states = '["joining","member","leaving","left","restarting"]';
   const later = '["joining","","leaving","left","restarting","","member"]';
-  const texts = globSync(`${directory}/dist/**/*.mjs`).map(
-    (path) => [path, readFileSync(path, 'utf8')] as const,
-  );
-  const found = texts.filter(([, text]) => text.includes(states));
-  expect(found).toHaveLength(1);
-  for (const [path, text] of found) writeFileSync(path, text.replace(states, later));
+  const program = `${directory}/dist/picketd.mjs`;
+  const parts = readFileSync(program, 'utf8').split(states);
+  expect(parts).toHaveLength(2);
+  writeFileSync(program, parts.join(later));
 }
 
 test('a member whose heartbeats contain an unknown state is not declared dead', async () => {
