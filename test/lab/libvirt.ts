@@ -167,4 +167,6 @@ migration_address = "0.0.0.0"
 migration_host = "${address}"
 keepalive_interval = 2
 keepalive_count = 3
+# With this capability, libvirt queries each CPU feature separately, which costs QEMU 0.4 s of CPU time at every start.
+capability_filters = ["cpu-unavailable-features"]
 `;

@@ -3,7 +3,10 @@ import { mkdir } from 'node:fs/promises';
 import { must } from './run.ts';
 import type { SystemdHosts } from './systemd-hosts.ts';
 
-/** The hosts must be running. Requires openssh-server and openssh-client. */
+/**
+ * The hosts must be running. Requires openssh-server and openssh-client. The default key exchange would cost 0.1 s of CPU time
+ * per connection.
+ */
 export async function openSsh({ lab, shell }: SystemdHosts): Promise<void> {
   const directory = `${lab.directory}/keys`;
   await mkdir(directory);
@@ -22,7 +25,7 @@ export async function openSsh({ lab, shell }: SystemdHosts): Promise<void> {
          cp ${directory}/root.pub /root/.ssh/id_ed25519.pub
          cp ${directory}/root.pub /root/.ssh/authorized_keys
          printf '%s\\n' ${known.map((line) => `"${line}"`).join(' ')} >/root/.ssh/known_hosts
-         printf 'UsePAM no\\nUseDNS no\\n' >/etc/ssh/sshd_config.d/lab.conf; systemctl start ssh`,
+         printf 'UsePAM no\\nUseDNS no\\nKexAlgorithms curve25519-sha256\\n' >/etc/ssh/sshd_config.d/lab.conf; systemctl start ssh`,
       ),
     ),
   );

@@ -68,6 +68,7 @@ PermitRootLogin prohibit-password
 StrictModes no
 UsePAM no
 UseDNS no
+KexAlgorithms curve25519-sha256
 PidFile none
 `;
 

@@ -91,6 +91,7 @@ KbdInteractiveAuthentication no
 PermitRootLogin prohibit-password
 StrictModes no
 UsePAM no
+KexAlgorithms curve25519-sha256
 PidFile none
 SetEnv PATH=${dir}/bin:/usr/bin:/bin HOME=${dir}
 `;

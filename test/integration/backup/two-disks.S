@@ -17,7 +17,7 @@ start:
 1:      xor     %ax, %ax
         mov     %ax, %ds
         mov     %ax, %ss
-        mov     $start, %sp
+        mov     $0x7000, %sp    # QEMU emulates writes to a page with code slowly
         sti
         cld
         movl    $0, record

@@ -36,7 +36,7 @@ start:
         xor     %ax, %ax
         mov     %ax, %ds
         mov     %ax, %ss
-        mov     $start, %sp
+        mov     $0x7000, %sp    # QEMU emulates writes to a page with code slowly
         mov     %dl, drive
         # Interrupt 9 belongs to ACPI. It has no handler, because the button is polled.
         in      $0xa1, %al
