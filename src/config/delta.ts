@@ -66,6 +66,7 @@ export function serviceDelta(
   after: ServiceConfig,
   agents: AgentRegistry,
 ): ServiceDelta | undefined {
+  if (JSON.stringify(before) === JSON.stringify(after)) return undefined;
   const found = compareSiblings(before.resources, after.resources, agents);
   const settings = changedSettings(before, after);
   const idsBefore = new Set(stopOrder(before).map(({ id }) => id));

@@ -327,7 +327,7 @@ export class Agreement {
   async #apply(view: View, version: number, changes: readonly LedgerRecord[]): Promise<void> {
     await this.#disk.update((state) => {
       if (!sameEpoch(state.view?.epoch, view.epoch)) throw new Refusal('the view has changed');
-      const records = [...applyChanges(toLedger(state.records), changes).values()];
+      const records = [...applyChanges(this.ledger, changes).values()];
       // The view is active, so members of earlier proposals no longer matter.
       const known = sameEpoch(state.promised, view.epoch) ? view.members : state.known;
       return { ...state, known, version, records };

@@ -65,21 +65,18 @@ export function createLedgerStore(files: Files, directory: DurableDirectory, log
   };
 }
 
-/** Caches the JSON of each record. Records are immutable, and most do not change between saves. */
+/** Caches the JSON of each record, after a comma. Records are immutable, and most do not change between saves. */
 const written = new WeakMap<LedgerRecord, string>();
 
 function writeRecord(record: LedgerRecord): string {
-  const known = written.get(record);
-  if (known !== undefined) return known;
   const { key, stamp } = record;
-  const fresh = `{"key":${JSON.stringify(key)},"stamp":${JSON.stringify(stamp)},"value":${valueText(record)}}`;
-  written.set(record, fresh);
-  return fresh;
+  return `,{"key":${JSON.stringify(key)},"stamp":${JSON.stringify(stamp)},"value":${valueText(record)}}`;
 }
 
 export function encode({ records, ...head }: DurableState, size = 0): Uint8Array {
-  const body = `${JSON.stringify(head).slice(0, -1)},"records":[${records.map(writeRecord).join()}]}`;
-  return writeStored(TITLE, FORMAT, body, size);
+  const texts = records.map((record) => written.getOrInsertComputed(record, writeRecord));
+  const first = `${JSON.stringify(head).slice(0, -1)},"records":[${texts.shift()?.slice(1) ?? ''}`;
+  return writeStored(TITLE, FORMAT, [first].concat(texts, ']}'), size);
 }
 
 /** Returns undefined for anything but the complete output of `encode`. */

@@ -34,11 +34,7 @@ export function createTimings(keepalive: Millis, deadtime: Millis): Timings {
 
   function linkOf(peer: NodeId, link: number): ReturnType<typeof newLink> {
     const key = peer * LINKS_LIMIT + link;
-    const known = links.get(key);
-    if (known !== undefined) return known;
-    const fresh = newLink(peer, link);
-    links.set(key, fresh);
-    return fresh;
+    return links.getOrInsertComputed(key, () => newLink(peer, link));
   }
 
   return {

@@ -48,11 +48,7 @@ export function readMember(wire: proto.Member): Member {
 const texts = new WeakMap<LedgerRecord, string>();
 
 export function valueText(record: LedgerRecord): string {
-  const known = texts.get(record);
-  if (known !== undefined) return known;
-  const text = JSON.stringify(record.value);
-  texts.set(record, text);
-  return text;
+  return texts.getOrInsertComputed(record, ({ value }) => JSON.stringify(value));
 }
 
 export function writeRecord(record: LedgerRecord): proto.Draft<proto.Record> {

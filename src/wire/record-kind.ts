@@ -25,12 +25,7 @@ export function recordKind<T>(interpret: (stored: unknown) => Reading<T>): Recor
   const readings = new WeakMap<object, Reading<T>>();
   function inspect(stored: unknown): Reading<T> | undefined {
     if (stored === undefined || stored === null) return undefined;
-    if (typeof stored !== 'object') return interpret(stored);
-    const known = readings.get(stored);
-    if (known !== undefined) return known;
-    const reading = interpret(stored);
-    readings.set(stored, reading);
-    return reading;
+    return typeof stored === 'object' ? readings.getOrInsertComputed(stored, interpret) : interpret(stored);
   }
   return {
     inspect,

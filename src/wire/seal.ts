@@ -26,11 +26,7 @@ const MAX_BYTES = 9_000;
 const secrets = new WeakMap<Uint8Array, KeyObject>();
 
 function secretOf({ datagram }: DerivedKey): KeyObject {
-  const known = secrets.get(datagram);
-  if (known !== undefined) return known;
-  const secret = createSecretKey(datagram);
-  secrets.set(datagram, secret);
-  return secret;
+  return secrets.getOrInsertComputed(datagram, (bytes) => createSecretKey(bytes));
 }
 
 export type DatagramKeys = Pick<ClusterKeys, 'sending' | 'accepted'>;

@@ -19,13 +19,18 @@ export interface Later {
   readonly writer: string | undefined;
 }
 
-/** `body` is a JSON object. It is padded with spaces, which every version ignores, until the file has `size` bytes. */
-export function writeStored(name: string, format: number, body: string, size = 0): Uint8Array {
-  const rest = body === '{}' ? '}' : `,${body.slice(1)}`;
-  const signed = `{"picket":${JSON.stringify(VERSION)}${rest}`;
-  const file = (json: string): Buffer => Buffer.from(`${name} ${format} ${checksum(json)}\n${json}\n`);
-  const plain = file(signed);
-  return plain.length >= size ? plain : file(signed + ' '.repeat(size - plain.length));
+/** `body` is a JSON object, in pieces if it is large. It is padded to `size` bytes with spaces, which every version ignores. */
+export function writeStored(name: string, format: number, body: string | string[], size = 0): Uint8Array {
+  const pieces = typeof body === 'string' ? [body] : body;
+  const writer = `{"picket":${JSON.stringify(VERSION)}${body === '{}' ? '' : ','}`;
+  const json = pieces.with(0, writer + pieces[0]?.slice(1));
+  const header = (bytes: Uint8Array | string): string => `${name} ${format} ${checksum(bytes)}\n`;
+  const start = Buffer.byteLength(header(''));
+  const end = json.reduce((at, piece) => at + Buffer.byteLength(piece), start);
+  const file = Buffer.alloc(Math.max(size, end + 1));
+  json.reduce((at, piece) => at + file.write(piece, at), start);
+  file.write(header(file.fill(' ', end).subarray(start, -1)));
+  return file.fill('\n', file.length - 1);
 }
 
 /** Never throws. */

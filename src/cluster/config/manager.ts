@@ -258,7 +258,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
         parse: source.parse,
         path: source.path,
         perform: (node, service, operation) => deps.rpc().order(view, node, service, operation),
-        retired: () => retiredServices(localConfig.config, ledger()),
+        retired: () => this.managed.services.slice(localConfig.config.services.length).map(({ id }) => id),
         unmanaged: (service) => isUnmanaged(ledger(), service),
         lost: () => lostAmong(localConfig.config.nodes, ledger()).map(({ name }) => name),
         ask: deps.rpc().ask,
@@ -400,5 +400,5 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
 
 function sameServices(a: ClusterConfig, b: ClusterConfig): boolean {
   const ids = ({ services }: ClusterConfig): string => services.map(({ id }) => id).join(' ');
-  return ids(a) === ids(b);
+  return a === b || ids(a) === ids(b);
 }

@@ -32,7 +32,7 @@ import { SHUTDOWN, SHUTDOWN_RECORD, type ShutdownRecord } from '#src/cluster/led
 import { forcedOffEvent } from '#src/cluster/services/forced-off-reports.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
-import { JOINED, NODE_RECORD, nodeRecord } from '#src/membership/ledger.ts';
+import { JOINED, NODE_RECORD, newRecords, nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, LedgerRecord, NodeId, NodeRecord } from '#src/membership/types.ts';
 import { establishedState, migrationPause } from '#src/resources/rules/service-record.ts';
 import { SERVICE_RECORD, stateShown } from '#src/resources/rules/stored-entry.ts';
@@ -91,14 +91,12 @@ export function ledgerEvents(
   nodeName: (id: NodeId) => string,
   initial: Ledger = before,
 ): readonly EventFields[] {
-  // Records are immutable, so an unchanged record is the same object.
-  const changed = [...after.values()].filter((record) => before.get(record.key) !== record);
   const order = (key: string): number => {
     if (key.startsWith('node:') || key === SHUTDOWN) return 0;
     return key.startsWith('fence:') || isDirectiveKey(key) || letInNode(key) !== undefined ? 1 : 2;
   };
   const takenOver = takeoversIn(after);
-  return changed
+  return newRecords(before, after)
     .toSorted((a, b) => order(a.key) - order(b.key))
     .flatMap(({ key, value }) => {
       const read = <T>(

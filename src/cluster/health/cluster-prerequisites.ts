@@ -44,11 +44,8 @@ const SECOND_COPY_MS: Millis = 10_000;
 const withPrerequisites = new WeakMap<ServiceConfig, boolean>();
 
 export function hasPrerequisites(service: ServiceConfig, agents: AgentRegistry): boolean {
-  const known = withPrerequisites.get(service);
-  if (known !== undefined) return known;
-  const has = startOrder(service).some(({ type }) => agents.find(type)?.prerequisites !== undefined);
-  withPrerequisites.set(service, has);
-  return has;
+  const isNeeded = ({ type }: { type: string }): boolean => agents.find(type)?.prerequisites !== undefined;
+  return withPrerequisites.getOrInsertComputed(service, () => startOrder(service).some(isNeeded));
 }
 
 export function createClusterPrerequisites(deps: ClusterPrerequisitesDeps): ClusterPrerequisites {

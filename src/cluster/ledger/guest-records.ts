@@ -82,7 +82,7 @@ export function guestKey(guest: string, kind: keyof typeof PREFIXES = 'definitio
 }
 
 export function isGuestKey(key: string): boolean {
-  return Object.values(PREFIXES).some((prefix) => key.startsWith(prefix));
+  return key.startsWith('guest') && Object.values(PREFIXES).some((prefix) => key.startsWith(prefix));
 }
 
 export function guestName(key: string): string {

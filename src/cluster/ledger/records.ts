@@ -106,13 +106,11 @@ export function isMute({ hostSilent, attempts, unreachable }: FenceRecord): bool
 
 /** Fences in the ledger, oldest first. They are ordered by epoch, because wall clocks differ and can be set back. */
 export function fenceRecords(ledger: Ledger): readonly Fence<FenceRecord>[] {
-  const found: Fence<FenceRecord>[] = [];
-  for (const [key, { value }] of ledger) {
-    if (!key.startsWith(FENCE)) continue;
-    const id = key.slice(FENCE.length);
-    const record = fenceOf(id, value);
-    if (record !== undefined) found.push({ id, record });
-  }
+  const ids = [...ledger.keys()].filter((key) => key.startsWith(FENCE)).map((key) => key.slice(FENCE.length));
+  const found = ids.flatMap((id) => {
+    const record = readFence(ledger, id);
+    return record === undefined ? [] : { id, record };
+  });
   return found.sort((a, b) => fenceEpoch(a.id) - fenceEpoch(b.id) || (a.id < b.id ? -1 : 1));
 }
 

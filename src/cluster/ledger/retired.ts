@@ -1,6 +1,7 @@
 /** Services that are still in the ledger but no longer in the configuration, and their placeholders. */
 import { SERVICE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import { servicesById } from '#src/config/services/find.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { isServiceKey } from './records.ts';
 
@@ -9,8 +10,8 @@ import { isServiceKey } from './records.ts';
  * returning node may have brought back such a record, and it would apply to a new service of the same name.
  */
 export function retiredServices(config: ClusterConfig, ledger: Ledger): readonly string[] {
-  const known = new Set(config.services.map(({ id }) => id));
-  return [...ledger.keys()].filter((key) => isServiceKey(key) && !known.has(key));
+  const known = servicesById(config.services);
+  return [...ledger.keys()].filter((key) => !known.has(key) && isServiceKey(key));
 }
 
 /** Adds placeholders for services that are being removed. They have no resources and never start automatically. */

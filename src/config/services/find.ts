@@ -4,10 +4,10 @@ import type { ServiceConfig } from '../model.ts';
 /** Cached, because many callers query every service in turn and a configuration is immutable. */
 const indexes = new WeakMap<readonly ServiceConfig[], ReadonlyMap<string, ServiceConfig>>();
 
+export function servicesById(services: readonly ServiceConfig[]): ReadonlyMap<string, ServiceConfig> {
+  return indexes.getOrInsertComputed(services, () => new Map(services.map((one) => [one.id, one])));
+}
+
 export function findService(services: readonly ServiceConfig[], id: string): ServiceConfig | undefined {
-  const index = indexes.getOrInsertComputed(
-    services,
-    () => new Map(services.map((service) => [service.id, service])),
-  );
-  return index.get(id);
+  return servicesById(services).get(id);
 }

@@ -1,5 +1,6 @@
 /** Copies the core's state to the reporter. Unchanged values are not sent, and keep their identity, on which caches rely. */
 import type { CoreState } from '#src/cluster/reporter/view.ts';
+import { newRecords } from '#src/membership/ledger.ts';
 import type { Ledger, LedgerRecord } from '#src/membership/types.ts';
 
 export const LEDGERS = ['initial', 'ledger', 'committed'] as const;
@@ -22,9 +23,6 @@ export function stateUpdate(before: CoreState | undefined, now: CoreState): Stat
 
 function changes(before: Ledger, now: Ledger): readonly LedgerRecord[] {
   if (before === now) return [];
-  const removed = [...before.values()].filter(({ key }) => !now.has(key));
-  return [
-    ...removed.map((record) => ({ ...record, value: null })),
-    ...[...now.values()].filter((record) => before.get(record.key) !== record),
-  ];
+  const removed = newRecords(now, before).filter(({ key }) => !now.has(key));
+  return [...removed.map((record) => ({ ...record, value: null })), ...newRecords(before, now)];
 }
