@@ -5,12 +5,12 @@
 import type { Cancel } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { isChanging } from '#src/cluster/ledger/config-record.ts';
-import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
+import { inMaintenance, isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { isServiceKey, serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { MigrationTarget } from '#src/config/agent.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
-import { nodeRecord } from '#src/membership/ledger.ts';
+import { newRecords, nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, Member, NodeId, ServiceReport } from '#src/membership/types.ts';
 import type { LocalServices, TreeResult } from '#src/resources/node/local-types.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
@@ -72,9 +72,10 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
     { readonly resource: string; readonly reason: string; readonly poweredOff?: true }
   >();
   const adopted = new Set<string>();
+  let followed: Ledger = new Map();
   let sending = false;
   let cancelResend: Cancel = () => {};
-  const parts = createPartReports(deps);
+  const parts = createPartReports(deps, adopted);
   const forcedOff = createForcedOffReports(deps);
 
   function refuse(reason: string, isStart = false): Reply {
@@ -294,7 +295,12 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
     follow() {
       const { ledger, activeView } = deps.agreement();
       if (activeView === undefined) return;
-      for (const id of ledger.keys()) if (isServiceKey(id)) followService(id, ledger);
+      const changed = newRecords(followed, ledger).map(({ key }) => key);
+      if (inMaintenance(ledger) !== inMaintenance(followed))
+        for (const id of ledger.keys()) if (isServiceKey(id)) local.setFrozen(id, isUnmanaged(ledger, id));
+      followed = ledger;
+      for (const id of new Set([...changed.filter(isServiceKey), ...local.inUse(inMaintenance(ledger))]))
+        followService(id, ledger);
       for (const id of adopted) if (!ledger.has(id)) adopted.delete(id);
       local.prerequisites.check();
       parts.check();

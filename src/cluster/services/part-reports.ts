@@ -3,7 +3,7 @@
  * matches. The report therefore survives a lost message, a view change, and the exit of either daemon.
  */
 import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
-import { isServiceKey, serviceEntry } from '#src/cluster/ledger/records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
@@ -26,7 +26,7 @@ export interface PartReports {
 
 const RESEND_MS: Millis = 1_000;
 
-export function createPartReports(deps: PartReportsDeps): PartReports {
+export function createPartReports(deps: PartReportsDeps, adopted: ReadonlySet<string>): PartReports {
   const { self, local, clock } = deps;
   let sending = false;
   let cancelResend: Cancel = () => {};
@@ -35,8 +35,8 @@ export function createPartReports(deps: PartReportsDeps): PartReports {
   function differing(): readonly string[] {
     const { ledger, activeView } = deps.agreement();
     if (activeView === undefined) return [];
-    return [...ledger.keys()].filter((id) => {
-      const entry = isServiceKey(id) ? serviceEntry(ledger, id) : undefined;
+    return [...adopted].filter((id) => {
+      const entry = serviceEntry(ledger, id);
       if (entry?.state !== 'started' || entry.owner !== self) return false;
       return !sameParts(local.parts(id), entry.partial);
     });

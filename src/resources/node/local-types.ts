@@ -69,6 +69,8 @@ export interface LocalServices {
   control(serviceId: string, action: GuestAction): Promise<TreeResult>;
   /** Stops monitoring. A running service becomes `may-run`, and the configuration it started with is discarded. */
   release(serviceId: string): void;
+  /** The services that `release`, `breakOff` or `setFrozen` with this value may affect. */
+  inUse(frozen: boolean): readonly string[];
   localState(serviceId: string): LocalState;
   /** Whether the running service has failed its check, and has not been stopped or found running since. */
   hasFailed(serviceId: string): boolean;

@@ -33,10 +33,8 @@ export function createSubtreeState(): SubtreeState {
 
 /** Clears the state when the whole service is stopped or started. */
 export function resetSubtrees(state: SubtreeState): void {
-  // This runs for most services after each change of the ledger, and `clear` allocates memory even for an empty map.
-  if (state.tries.size > 0) cancelRetries(state);
-  for (const known of [state.parts, state.failing, state.restarts, state.found])
-    if (known.size > 0) known.clear();
+  cancelRetries(state);
+  for (const known of [state.parts, state.failing, state.restarts, state.found]) known.clear();
   state.inProgress = [];
 }
 

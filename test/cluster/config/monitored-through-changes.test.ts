@@ -39,8 +39,10 @@ describe('a member that follows the ledger', () => {
     const adopted: string[] = [];
     const released: string[] = [];
     const reports: string[] = [];
+    const inUse: string[] = [];
     const clock = manualClock();
     const local = {
+      inUse: () => inUse,
       setFrozen() {},
       adopt: (id: string) => void adopted.push(id),
       release: (id: string) => void released.push(id),
@@ -72,6 +74,8 @@ describe('a member that follows the ledger', () => {
       adopted,
       released,
       reports,
+      inUse,
+      followAgain: () => executor.follow(),
       fails: (service: string) => executor.failed(service, 'sim:httpd', 'gone'),
       async run(ms: number) {
         clock.advance(ms);
@@ -98,6 +102,16 @@ describe('a member that follows the ledger', () => {
     expect(node.adopted).toHaveLength(2);
     node.follow(['recovering'], ['starting'], ['started'], ['started']);
     expect(node.adopted).toHaveLength(3);
+  });
+
+  test('releases a service with an unchanged record again only if it is in use here', () => {
+    const node = node1();
+    node.follow(['started', { owner: 2 }]);
+    node.followAgain();
+    expect(node.released).toHaveLength(1);
+    node.inUse.push('service:web');
+    node.followAgain();
+    expect(node.released).toHaveLength(2);
   });
 
   test('stops vouching for a service that the ledger records elsewhere or as stopped', () => {
