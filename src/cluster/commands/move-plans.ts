@@ -121,10 +121,10 @@ export async function planStandby(
   isIssued = true;
   drain.retry(id);
   for (let steps = STEPS_PER_SERVICE * config().services.length; steps > 0; steps -= 1) {
-    drain.check();
-    if (!dryRun.step()) break;
     // This gives the heartbeats their turn.
     await pause(clock, 0);
+    drain.check();
+    if (!dryRun.step()) break;
   }
   const left = drain.left(id).stays;
   const stays = services.index.on(id).map(({ id: service, only }) => {

@@ -18,6 +18,7 @@ import { guestsOf } from '#src/config/guests.ts';
 import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { startOrder } from '#src/config/resources/order.ts';
+import { withInherited } from '#src/config/services/inherited.ts';
 import { lostAmong, nodeRecord } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
@@ -201,6 +202,7 @@ export function serviceFields(
 
 /** See `yieldedTo`. */
 export function yieldedIn(service: ServiceConfig, { ledger, config, view }: SummaryInput): readonly string[] {
+  if (withInherited(config.services, service).yieldsTo.length === 0) return [];
   const nodes =
     view?.members.flatMap(({ id }) => (standbyDirective(ledger, id) === undefined ? id : [])) ?? [];
   return yieldedTo(config, service, (id) => serviceEntry(ledger, id), nodes);

@@ -175,8 +175,8 @@ export function createServiceController(
   }
 
   function entryOf(service: ServiceConfig): ServiceEntry {
-    const before = forgotten.has(service.id) ? undefined : serviceEntry(deps.ledger, service.id);
-    return entries.get(service.id) ?? before ?? newEntry(service, clock.wall());
+    const before = () => (forgotten.has(service.id) ? undefined : serviceEntry(deps.ledger, service.id));
+    return entries.get(service.id) ?? before() ?? newEntry(service, clock.wall());
   }
 
   const runner = createOrderRunner({
@@ -358,10 +358,7 @@ export function createServiceController(
     committed: (id) => stored.get(id) ?? Promise.resolve(!stopped),
     mayRunOn(node) {
       if (runner.mayRunOn(undefined, node)) return true;
-      return index().services.some(({ id }) => {
-        const entry = index().entry(id);
-        return entry !== undefined && (mayRunOn(entry).includes(node) || entry.state === 'error');
-      });
+      return index().where((entry) => mayRunOn(entry).includes(node) || entry.state === 'error').length > 0;
     },
     apply,
     retry(id, target) {
@@ -401,13 +398,7 @@ export function createServiceController(
     moveRanks: moving.moveRanks,
     migratable: deps.migratable,
     dropDoubts: runner.dropDoubts,
-    copy: (ports) =>
-      createServiceController(
-        { ...deps, ...ports, doubts: [] },
-        new Map(
-          index().services.map((service) => [service.id, index().entry(service.id) ?? entryOf(service)]),
-        ),
-      ),
+    copy: (ports) => createServiceController({ ...deps, ...ports, doubts: [] }, new Map(index().entries)),
     get index() {
       return index();
     },

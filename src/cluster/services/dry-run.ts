@@ -90,7 +90,8 @@ export function createDryRun(deps: DryRunDeps): DryRun {
   function step(): boolean {
     services.evaluate();
     for (const run of due.splice(0)) run();
-    const ending = services.index.services.flatMap(({ id }) => {
+    const owned = services.index.where(({ owner }) => owner !== 0);
+    const ending = owned.flatMap(({ id }) => {
       const entry = services.entry(id);
       const event = entry && completion(id, entry);
       return entry === undefined || event === undefined ? [] : [{ id, entry, event }];

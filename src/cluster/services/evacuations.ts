@@ -196,7 +196,9 @@ export function createEvacuations(
     },
     progress,
     retry(from) {
-      for (const { id } of services.index.services) {
+      for (const { id } of services.index.where(
+        (one) => one.evacuation?.from === from || one.owner === from,
+      )) {
         const entry = services.entry(id);
         const hasReturned = entry?.owner === from && entry.evacuation?.failed !== undefined;
         if (hasReturned) record(id, { from });
@@ -204,7 +206,9 @@ export function createEvacuations(
       }
     },
     check() {
-      for (const service of services.index.services) {
+      const evacuated = services.index.where(({ evacuation }) => evacuation !== undefined);
+      if (evacuated.length === 0) return;
+      for (const service of evacuated) {
         const entry = services.entry(service.id);
         if (entry?.evacuation === undefined) continue;
         const { from } = entry.evacuation;
@@ -218,10 +222,9 @@ export function createEvacuations(
       }
       // A service that has arrived can still fail while others are moving, and must then move back too.
       for (const { id: from } of deps.config().nodes) {
-        const arrived = services.index.services.filter(({ id }) => {
-          const entry = services.entry(id);
-          return entry?.evacuation?.from === from && hasArrived(id, entry, from);
-        });
+        const arrived = services.index.where(
+          (entry, { id }) => entry.evacuation?.from === from && hasArrived(id, entry, from),
+        );
         if (arrived.length > 0 && !isDraining(from)) for (const { id } of arrived) record(id, undefined);
       }
     },

@@ -194,8 +194,8 @@ export function createMemoryBudget(
     claims.clear();
     if (!isEnforced()) return;
     // These claims cover the moment between the end of a stop and the next placement, in which other moves may begin.
-    for (const service of index().services)
-      if (index().entry(service.id)?.after === 'relocate') claims.set(service.id, destination(service));
+    for (const service of index().where(({ after }) => after === 'relocate'))
+      claims.set(service.id, destination(service));
     for (const service of index().dependent) {
       const entry = index().entry(service.id);
       const node = entry?.owner || homes.get(service.id);

@@ -41,13 +41,6 @@ export function createRelocation(deps: MovingDeps): Relocation {
   const { failBack, failbackAt } = createFailbackMoves(deps, mover);
   const { giveWay, fetchDependencies } = createYieldMoves({ ...deps, ...mover, withdrawDependents });
 
-  function isIdle(): boolean {
-    return index().services.every(({ id }) => {
-      const entry = index().entry(id);
-      return entry === undefined || !isOnItsWay(entry);
-    });
-  }
-
   return {
     atOnce() {
       moveFromLeaving();
@@ -57,14 +50,18 @@ export function createRelocation(deps: MovingDeps): Relocation {
     },
     giveWay,
     whenIdle() {
-      if (movesBlocked() !== undefined || !isIdle()) return;
+      if (movesBlocked() !== undefined || index().where(isOnItsWay).length > 0) return;
       if (!reunite() && !resolveConflict() && !gatherElsewhere() && !fetchDependencies()) failBack();
       giveWay();
       withdrawDependents();
     },
     next(placedAt) {
       const now = deps.clock.wall();
-      const due = index().services.flatMap((service) => {
+      const timed = index().where(
+        (one, { domain }) =>
+          (one.failedOn[0] ?? one.notTo ?? one.unsteady ?? one.canceled ?? domain) !== undefined,
+      );
+      const due = timed.flatMap((service) => {
         const entry = index().entry(service.id);
         if (entry === undefined) return [];
         const failback = failbackAt(service, entry);

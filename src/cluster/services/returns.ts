@@ -62,7 +62,7 @@ export function createReturns(deps: ReturnsDeps): Returns {
   }
 
   function homedOn(node: NodeId): readonly ServiceConfig[] {
-    return services.index.services.filter(({ id }) => services.entry(id)?.home?.node === node);
+    return services.index.where(({ home }) => home?.node === node);
   }
 
   function groupOf(service: ServiceConfig): readonly (readonly [ServiceConfig, ServiceEntry])[] {

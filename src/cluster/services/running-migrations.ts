@@ -4,12 +4,14 @@
  */
 import type { MigrationProgressStatus } from '#src/api/types/shared-status.ts';
 import type { Clock, Millis } from '#src/base/ports.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { migrationAddresses } from '#src/config/addresses/migration.ts';
 import type { MigrationProgress, MigrationTarget } from '#src/config/agent.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
+import type { Ledger } from '#src/membership/types.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
 export interface RunningMigrationsDeps {
@@ -23,8 +25,8 @@ export interface RunningMigrations {
   progress(service: string, progress: MigrationProgress): void;
   /** Handles a progress report from another node. */
   onReport(service: string, progress: MigrationProgressStatus): void;
-  /** The progress of a migration that began at `since` (wall-clock ms). Undefined until the first report. */
-  of(service: string, since: Millis): MigrationProgressStatus | undefined;
+  /** The progress of the migrations in the ledger that have had a report. */
+  of(ledger: Ledger): ReadonlyMap<string, MigrationProgressStatus>;
 }
 
 export const PROGRESS_PREFIX = 'journey:';
@@ -49,9 +51,9 @@ export function createRunningMigrations({ spread, clock }: RunningMigrationsDeps
       });
     },
     onReport: (service, report) => void known.set(service, { report, at: clock.wall() }),
-    of(service, since) {
-      const found = known.get(service);
-      return found === undefined || found.at < since ? undefined : found.report;
+    of(ledger) {
+      const since = (id: string): Millis => serviceEntry(ledger, id)?.migration?.since ?? Infinity;
+      return new Map([...known].flatMap(([id, { report, at }]) => (at < since(id) ? [] : [[id, report]])));
     },
   };
 }

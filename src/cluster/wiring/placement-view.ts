@@ -36,13 +36,16 @@ export function placementView(
     return delay;
   }
 
+  /** A service that is started or disabled waits for neither a node nor an operation. */
+  const pending = () => services.index.where((one) => one.state !== 'started' && one.state !== 'disabled');
+
   return {
     async prepare() {
-      await mapInSlices(clock, config().services, ({ id }) => delayOf(id));
+      await mapInSlices(clock, pending(), ({ id }) => delayOf(id));
       await mapInSlices(clock, config().nodes, ({ id }) => drains.set(id, drain.left(id)));
     },
     read: () => ({
-      delays: new Map(config().services.map(({ id }) => [id, delayOf(id)])),
+      delays: new Map(pending().map(({ id }) => [id, delayOf(id)])),
       left: new Map(config().nodes.map(({ id }) => [id, drains.get(id) ?? drain.left(id)])),
     }),
   };

@@ -1,7 +1,6 @@
 /** Reads the view of reporter/view.ts from the parts of the node. Getters defer the work until a value is used. */
 import type { Clock, Millis } from '#src/base/ports.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
-import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { CoreState, Observations } from '#src/cluster/reporter/view.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeAddress } from '#src/config/model.ts';
@@ -97,7 +96,7 @@ export function observe(
   { coordinator, placement, warnings, commands }: NodeObservations,
 ): Observations {
   const { membership, watches, quorum } = parts;
-  const { nodes, services } = parts.config();
+  const { nodes } = parts.config();
   const { lockspaces, conditions: lockspaceWaits = [] } = parts.lockspaces.shown();
   const { since: doubtSince } = membership.stallCheck;
   const undecided = parts.drbd.undecided();
@@ -132,12 +131,7 @@ export function observe(
     warnedSince: watches.warnedSince,
     degraded: parts.local.degraded(),
     lockspaces,
-    progress: new Map(
-      services.flatMap(({ id }) => {
-        const migration = serviceEntry(parts.ledger(), id)?.migration;
-        return migration === undefined ? [] : [[id, parts.migrations.of(id, migration.since)] as const];
-      }),
-    ),
+    progress: parts.migrations.of(parts.ledger()),
     placement: placement?.read(),
     watchdog: quorum.watchdog?.status(),
     offFor: new Map(nodes.map(({ id }) => [id, parts.fenceTimes.offFor(id)])),

@@ -116,7 +116,6 @@ export function dependentsOf(services: readonly ServiceConfig[], id: string): re
  */
 export function stopWaves(services: readonly ServiceConfig[]): readonly (readonly ServiceConfig[])[] {
   const depths = new Map<string, number>();
-  const byId = new Map(services.map((service) => [service.id, service]));
   const dependsOn = (service: ServiceConfig): readonly ServiceConfig[] =>
     service.dependMode === 'hard'
       ? services.filter(({ id, instanceOf }) =>
@@ -128,9 +127,8 @@ export function stopWaves(services: readonly ServiceConfig[]): readonly (readonl
     if (known !== undefined) return known;
     // The parser rejects dependency cycles, but this value would end the recursion anyway.
     depths.set(service.id, 0);
-    const below = dependsOn(service).filter(({ id }) => byId.has(id));
     const floor = service.instanceOf === undefined ? instanceDepth() : 0;
-    const depth = Math.max(floor, ...below.map((one) => depthOf(one) + 1));
+    const depth = Math.max(floor, ...dependsOn(service).map((one) => depthOf(one) + 1));
     depths.set(service.id, depth);
     return depth;
   };

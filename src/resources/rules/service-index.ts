@@ -4,6 +4,7 @@
  */
 
 import type { ServiceConfig } from '#src/config/model.ts';
+import { servicesById } from '#src/config/services/find.ts';
 import { withInherited } from '#src/config/services/inherited.ts';
 import { apartGroups } from '#src/config/services/keep-apart.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -16,8 +17,11 @@ export interface ServiceIndex {
   find(id: string): ServiceConfig | undefined;
   /** Returns the ledger entry of a service, or undefined if the service is not in cluster.xml. */
   entry(id: string): ServiceEntry | undefined;
+  readonly entries: ReadonlyMap<string, ServiceEntry>;
   /** Updates an entry. Entries of unknown services are ignored. */
   set(id: string, entry: ServiceEntry): void;
+  /** The services whose entry passes the test, in file order. This is much faster than an `entry` call for each. */
+  where(test: (entry: ServiceEntry, service: ServiceConfig) => boolean): readonly ServiceConfig[];
   /** Services that are waiting for placement, in start order. */
   waiting(): readonly ServiceConfig[];
   /** Services that the node owns, or that migrate to it, in start order. */
@@ -63,7 +67,7 @@ export function createServiceIndex(
   services: readonly ServiceConfig[],
   entryOf: (service: ServiceConfig) => ServiceEntry,
 ): ServiceIndex {
-  const byId = new Map(services.map((service) => [service.id, service]));
+  const byId = servicesById(services);
   const turns = new Map(inStartOrder(services).map(({ id }, turn) => [id, turn]));
   const instances = Map.groupBy(services, ({ instanceOf }) => instanceOf);
   const apart = Map.groupBy(
@@ -144,7 +148,12 @@ export function createServiceIndex(
     important: services.filter(({ id }) => yielders.has(id)),
     find: (id) => byId.get(id),
     entry: (id) => entries.get(id),
+    entries,
     set,
+    where(test) {
+      const inFileOrder = [...entries.values()];
+      return services.filter((service, at) => test(inFileOrder[at] as ServiceEntry, service));
+    },
     waiting: () => [...waiting].sort(compare),
     on: (node) => [...(owned.get(node) ?? [])].sort(compare),
     memoryHolders: (node) => [...(holders.get(node) ?? [])],

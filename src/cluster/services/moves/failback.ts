@@ -28,7 +28,8 @@ export function createFailbackMoves(deps: MovingDeps, mover: Mover): FailbackMov
   const { runs, canMove, canMigrate, retryAt, moveRanks, move } = mover;
 
   function failBack(): void {
-    for (const service of index().services.toSorted(index().compare)) {
+    const inDomains = index().where((entry, { domain }) => domain !== undefined && runs(entry));
+    for (const service of inDomains.toSorted(index().compare)) {
       const entry = index().entry(service.id);
       if (!runs(entry) || !canMove(service)) continue;
       const found = failbackMove(failbackInput(service, entry));

@@ -16,7 +16,7 @@ export function createHealthMoves(deps: MovingDeps, mover: Mover): HealthMoves {
   function moveFromUnhealthy(): void {
     const { unhealthy } = deps;
     if (movesBlocked() !== undefined) return;
-    for (const service of index().services) {
+    for (const service of index().where(runs)) {
       const { needs } = withInherited(index().services, service);
       const entry = needs.length === 0 ? undefined : index().entry(service.id);
       if (!runs(entry) || !canMove(service)) continue;

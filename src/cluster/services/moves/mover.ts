@@ -128,9 +128,7 @@ export function createMover(deps: MovingDeps): Mover {
   function mustQueue(id: string, wanted: Pick<Move, 'target' | 'must'> = {}): boolean {
     const from = index().entry(id)?.owner ?? 0;
     const limit = concurrentMigrations(deps.config().maxParallel);
-    const running = index()
-      .services.map((one) => index().entry(one.id))
-      .filter(isMigrating);
+    const running = [...index().entries.values()].filter(isMigrating);
     if (running.length < limit) return false;
     const isSending = running.filter(({ owner }) => owner === from).length >= limit;
     const isLive = (one: string): boolean => {

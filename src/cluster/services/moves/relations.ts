@@ -46,7 +46,8 @@ export function createRelationMoves(deps: MovingDeps, mover: Mover): RelationMov
 
   /** Migrates a keep_together group back to a service that failed to follow it. */
   function reunite(): boolean {
-    return index().services.some((service) => {
+    const stayed = index().where(({ notTo, canceled }) => (notTo ?? canceled) !== undefined);
+    return stayed.some((service) => {
       const entry = index().entry(service.id);
       if (!runs(entry)) return false;
       const isCanceled = canceledMove(entry) !== undefined;
@@ -71,9 +72,10 @@ export function createRelationMoves(deps: MovingDeps, mover: Mover): RelationMov
    * Resolves a conflict caused by a configuration change or a manual start, by moving the service that starts later.
    */
   function resolveConflict(): boolean {
-    for (const service of index().services.toSorted((a, b) => index().compare(b, a))) {
+    const suspects = index().where((entry, service) => runs(entry) && mayConflict(service, entry.owner));
+    for (const service of suspects.toSorted((a, b) => index().compare(b, a))) {
       const entry = index().entry(service.id);
-      if (!runs(entry) || !canMove(service) || !mayConflict(service, entry.owner)) continue;
+      if (!runs(entry) || !canMove(service)) continue;
       const ranks = deps.ranks(service.id);
       const here = ranks.find(({ node }) => node === entry.owner);
       if (here === undefined || !CONFLICTS.has(here.obstacle) || best(ranks) === 0) continue;
