@@ -1,4 +1,5 @@
 /** The real programs that the integration tests and the lab run against. */
+import { errorMessage } from '#src/base/ports.ts';
 import { obtainLibvirtUnits } from '#test/lab/libvirt-units.ts';
 import { obtainPostfix } from '#test/lab/postfix.ts';
 import { obtainPrometheus } from '#test/monitoring/prometheus.ts';
@@ -42,4 +43,11 @@ export async function obtainComponents(): Promise<void> {
   await obtainPrometheus();
   await obtainLibvirtUnits();
   await obtainPostfix();
+}
+
+if (import.meta.main) {
+  await obtainComponents().catch((error: unknown) => {
+    console.log(errorMessage(error));
+    process.exitCode = 1;
+  });
 }

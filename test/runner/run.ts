@@ -9,12 +9,12 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { obtainComponents } from './components.ts';
 import { canRunOffline, OFFLINE } from './offline.ts';
 import { type Again, readAgain } from './rerun.ts';
 import { SLOW_LINE, slowest } from './slowest.ts';
 
 const WHEN_IDLE = join(import.meta.dirname, 'when-idle.sh');
+const COMPONENTS = join(import.meta.dirname, 'components.ts');
 const MINIMAL = join(import.meta.dirname, 'minimal.sh');
 const COUNTS = /^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$/;
 
@@ -74,10 +74,14 @@ function run([file, ...args]: Step['command'], show: boolean): Promise<Result> {
   });
 }
 
-/** Runs the checks concurrently, and returns the names of those that failed. */
+/** Runs the checks in the CPU time that the tests leave idle, and returns the names of those that failed. */
 async function runChecks(): Promise<readonly string[]> {
   const failures: string[] = [];
-  for (const { name, result } of STEPS.map((step) => ({ ...step, result: run(step.command, false) }))) {
+  const started = STEPS.map(({ name, command }) => ({
+    name,
+    result: run(['nice', '-n', '19', ...command], false),
+  }));
+  for (const { name, result } of started) {
     const { ok, output } = await result;
     console.log(`${ok ? 'ok    ' : 'FAILED'} ${name}`);
     if (ok) continue;
@@ -126,7 +130,7 @@ function sum(runs: readonly Counts[]): Counts {
 function vitestCommand(...args: readonly string[]): Step['command'] {
   const command = ['vitest', 'run', ...args] as const;
   const limited = isMinimal ? ([MINIMAL, ...command] as const) : command;
-  return isOffline ? [OFFLINE, ...limited] : limited;
+  return canRunOffline() ? [OFFLINE, ...limited] : limited;
 }
 
 async function vitest(...args: readonly string[]): Promise<Counts> {
@@ -134,16 +138,18 @@ async function vitest(...args: readonly string[]): Promise<Counts> {
 }
 
 async function runQuick(): Promise<Counts> {
-  const failures = await runChecks();
+  const checks = runChecks();
   // An ordinary user runs these tests on the machine's network, so even an attempt to use it fails (each-file.ts).
-  if (isOffline) env['PICKET_LOOPBACK_ONLY'] = '1';
+  if (canRunOffline()) env['PICKET_LOOPBACK_ONLY'] = '1';
   const tests = await vitest('--project', 'unit', '--project', 'loopback');
+  const failures = await checks;
   return sum([{ passed: 0, failed: failures.length, skipped: 0, again: [], failures, slow: [] }, tests]);
 }
 
-/** The tests with real components often wait, so the simulations run in the idle time. */
+/** The package installation and the tests with real components often wait, so the simulations run in the idle time. */
 async function runIntegration(): Promise<Counts> {
   const simulations = run([WHEN_IDLE, ...vitestCommand('--project', 'simulation')], true);
+  await obtainPackages();
   const real = await vitest('--project', 'programs', '--project', 'clusters');
   return sum([real, countsOf(await simulations)]);
 }
@@ -169,17 +175,14 @@ async function rerun(first: Counts): Promise<Counts> {
 
 /** Downloads all packages in advance, because the tests have no network. Exits if that fails. */
 async function obtainPackages(): Promise<void> {
-  try {
-    await obtainComponents();
-  } catch (error) {
-    console.log(`${error instanceof Error ? error.message : String(error)}\n0 passed, 1 failed`);
-    process.exit(1);
-  }
+  // The installation blocks its process, and this one must keep reading the output of the simulations.
+  if ((await run([process.execPath, COMPONENTS], true)).ok) return;
+  console.log('0 passed, 1 failed');
+  process.exit(1);
 }
 
 const [suite, ...args] = process.argv.slice(2);
-if (suite === 'integration') await obtainPackages();
-const isOffline = canRunOffline();
+if (suite === 'integration' && args.length > 0) await obtainPackages();
 const isMinimal = suite !== 'integration' && args.length === 0;
 const runSuite = suite === 'integration' ? runIntegration : runQuick;
 const first = await (args.length === 0 ? runSuite() : vitest(...args));
