@@ -344,10 +344,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   /** Thaws services whose events were deferred by maintenance. */
   function doOverdue(): void {
     if (directives.maintenance() !== undefined) return;
-    for (const { id } of config().services) {
-      const entry = services.entry(id);
-      if (entry !== undefined && isOverdue(entry)) services.apply(id, { type: 'thaw' });
-    }
+    for (const { id } of services.index.where(isOverdue)) services.apply(id, { type: 'thaw' });
   }
 
   fences.begin();

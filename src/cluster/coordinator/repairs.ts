@@ -15,7 +15,7 @@ import type { ServiceController } from '../services/controller.ts';
 
 export interface RepairDeps extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'ledger'> {
   readonly view: View;
-  readonly services: Pick<ServiceController, 'entry' | 'apply' | 'evaluate'>;
+  readonly services: Pick<ServiceController, 'index' | 'entry' | 'apply' | 'evaluate'>;
   readonly health: Pick<ClusterHealth, 'finding' | 'storageFault'>;
   readonly prerequisites: Pick<ClusterPrerequisites, 'isNeeded' | 'unready'>;
 }
@@ -57,7 +57,7 @@ export function createRepairCheck(deps: RepairDeps): () => void {
     let isRetried = false;
     known = new Map();
     for (const { id: node, incarnation } of deps.view.members) {
-      const waiting = config().services.filter(({ id }) => awaitsRetryOn(services.entry(id), node));
+      const waiting = services.index.where((entry) => awaitsRetryOn(entry, node));
       const findings = waiting.length === 0 ? {} : fitnessOf(deps.ledger(), node, incarnation.boot);
       for (const service of waiting) {
         const key = `${service.id} ${node}`;
