@@ -553,7 +553,8 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       disksOf(service, node).every((device) => device.sides[node - 1]?.role === 'Primary'),
     isSuspended: (service, node) => disksOf(service, node).some(({ sides }) => sides[node - 1]?.frozen),
     demote(service, node) {
-      for (const device of disksOf(service, node)) side(device, node).role = 'Secondary';
+      for (const copy of disksOf(service, node).flatMap(({ sides }) => sides[node - 1] ?? []))
+        copy.role = 'Secondary';
       changed();
     },
     isInUse: (service, node) =>

@@ -110,6 +110,13 @@ const SITUATIONS: readonly (readonly [string, readonly string[]])[] = [
   ['third-host 103001240 leave:1 +3.4 daemons +37.2 cords:1/5.4', ['no-proof']],
   ['recommended 103001896 load standby:1/12.6 +0.6 daemon:2/16.2 +14.4 crash:1 +6.6 disk-read-only:1', []],
   ['third-host 98000064 cords:3 +0.6 disk-read-only:2/57.6 +18.8 reset:1 mainboard:1', ['late-start']],
+  ['recommended 122000203 load bmc:2 +0.4 cable +0.8 data-disk:2', ['storage-fence', 'no-proof']],
+  ['recommended 122000232 load data-hangs:2 +1.8 cords:1 +4 switch/55.4', ['isolated-host', 'no-proof']],
+  ['third-host 122000421 cords:3/38.6 data-hangs:1 +6.4 mainboard:2', ['failed-service']],
+  ['recommended 122000778 reboot:2 +6 mainboard:1/50 +11 cords:2', ['no-proof']],
+  ['recommended 122001177 load data-hangs:2/25 +0.4 standby:2 +0.4 daemon:2/69.2', []],
+  ['pinned 122000874 load data-hangs:1 +28.2 leave:2/52.2', ['no-proof']],
+  ['no-self-fencing 122001189 load lan:1 +113.4 daemon:2/74 +7 cable', ['no-proof']],
 ];
 
 test.each(sample(SITUATIONS, 3))(

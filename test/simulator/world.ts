@@ -285,6 +285,7 @@ export function createWorldFrom(
     hasWitness,
     reachesWitness,
     isLeaving: (node) => isEvacuated(node) && !requests.isInStandby(node),
+    isDataDiskHung: (node) => drbd.disks.speed(node) === 'hangs',
   });
   const failedStops = createFailedStops({
     config,

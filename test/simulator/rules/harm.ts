@@ -152,7 +152,8 @@ export function createHarmJudge({ world, isPair, requests, report, ...deps }: Ha
     const writes = device === undefined || device.written > guest.written;
     if (running !== undefined && host(running).answers && writes) guest.workedAt = world.now;
     else if (node === undefined) guest.workedAt = -Infinity;
-    Object.assign(guest, { node, losses, isWaiting: waiting !== undefined, written: device?.written ?? 0 });
+    if (running !== undefined) guest.losses = losses;
+    Object.assign(guest, { node, isWaiting: waiting !== undefined, written: device?.written ?? 0 });
   }
 
   return {

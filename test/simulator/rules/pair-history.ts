@@ -21,6 +21,8 @@ export interface PairHistory {
   hasMetPeer(node: number): boolean;
   /** Whether the node kept working for long enough to detect the death of its peer, which has not returned. */
   hasOutlivedPeer(node: number): boolean;
+  /** Whether the node lost power before it could record that it had outlived the departure of its peer. */
+  hasFailedWithPeer(node: number): boolean;
   /** Whether the node has rebooted and reached the witness while its peer had power, and has not met the peer since. */
   hasFoundPeerOn(node: number): boolean;
 }
@@ -33,6 +35,7 @@ export interface PairHistoryDeps {
   readonly hasWitness: (node: number) => boolean;
   readonly reachesWitness: (node: number) => boolean;
   readonly isLeaving: (node: number) => boolean;
+  readonly isDataDiskHung: (node: number) => boolean;
 }
 
 /** The time for detecting a change and agreeing on it, or for a fence by timeout. */
@@ -65,6 +68,9 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
   /** For each node, its number of power losses when it was last together with its peer. */
   const lossesWhenMet = new Map<number, number>();
   const foundPeerOn = new Set<number>();
+  const failedWithPeer = new Set<number>();
+  /** For each node, when its peer last left, and its own number of power losses at that time. */
+  const leftAlone = new Map<number, { readonly at: Millis; readonly losses: number }>();
   let diskFailedAt = -Infinity;
   /** The daemon that left last, which may still be exiting. */
   let departed: SimHost['daemon'];
@@ -82,9 +88,12 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
 
   function sampleReboot(host: SimHost): void {
     const { id, losses } = host;
+    const { at = -Infinity, losses: before } = leftAlone.get(id) ?? {};
+    if (now() - at <= CONTACT_MS && losses !== before) failedWithPeer.add(id);
     if (acquainted.has(id)) {
       lossesWhenMet.set(id, losses);
       foundPeerOn.delete(id);
+      if (now() - at > CONTACT_MS) failedWithPeer.delete(id);
     } else if (lossesWhenMet.get(id) !== losses && works(host) && hasWitness(id) && peerOf(id).powered)
       foundPeerOn.add(id);
   }
@@ -106,8 +115,9 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
       if (duration('together', areTogether) > CONTACT_MS) acquainted.add(id);
       else if (!host.hasDaemon) acquainted.delete(id);
       sampleReboot(host);
-      if (duration(`outlives ${id}`, acquainted.has(id) && works(host) && !peer.answers) > CONTACT_MS)
-        survivors.add(id);
+      // DRBD reports the loss of its peer only after the local disk has responded.
+      const detectsLoss = acquainted.has(id) && works(host) && !deps.isDataDiskHung(id);
+      if (duration(`outlives ${id}`, detectsLoss && !peer.answers) > CONTACT_MS) survivors.add(id);
       else if (peer.answers) survivors.delete(id);
       const hasVoteAlone = works(host) && hasWitness(id) && !(isLinked && works(peer));
       const mayAgree = withoutVote > config.heartbeat.keepalive || (areTogether && deps.isLeaving(peer.id));
@@ -125,6 +135,7 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
       const peer = peerOf(node);
       // DRBD can connect and disconnect unobserved once the daemon has exited.
       for (const known of [acquainted, survivors]) known.delete(node);
+      leftAlone.set(peer.id, { at: now(), losses: peer.losses });
       if (!areLinked() || !works(peer)) return;
       certain.set(peer.id, peer.losses);
       departed = peerOf(peer.id).daemon;
@@ -134,6 +145,7 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
     mustBeIndependent: (node) => certain.has(node),
     hasMetPeer: (node) => acquainted.has(node),
     hasOutlivedPeer: (node) => survivors.has(node),
+    hasFailedWithPeer: (node) => failedWithPeer.has(node),
     hasFoundPeerOn: (node) => foundPeerOn.has(node),
     mayBeIndependent: (node) => possible.has(node),
   };

@@ -51,12 +51,16 @@ function obstacleOn(site: Site, device: Device, node: number): Obstacle | undefi
   if (data < device.written || disk === 'Outdated') return 'stale-copy';
   const isHeard = history.areLinked() && peer.answers;
   const isWitnessProof = history.hasWitness(node) && !history.mayBeIndependent(peer.id);
-  const needsFence = remote.role === 'Primary' && drbd.disks.speed(peer.id) === 'hangs';
+  const isPeerStuck = drbd.disks.speed(peer.id) === 'hangs' || (remote.dead && !device.connected);
+  const needsFence = remote.role === 'Primary' && isPeerStuck;
   if (!isHeard || !works(peer) || needsFence) {
     const isConfigured = config.quorum.witness !== undefined;
     if (isConfigured && !history.hasWitness(node) && !history.mustBeIndependent(node)) return 'no-quorum';
     // Under the two-node rule, the peer may have stored commands while this daemon was down.
-    const isTwoNode = !isConfigured || (!history.hasWitness(node) && history.mayBeIndependent(peer.id));
+    const isTwoNode =
+      !isConfigured ||
+      (!history.hasWitness(node) && history.mayBeIndependent(peer.id)) ||
+      (!history.hasWitness(peer.id) && history.mustBeIndependent(peer.id));
     if (isTwoNode && !history.hasMetPeer(node)) return 'lone-start';
     // Without a daemon, nothing detects the guest's failure. A host that cannot write reports it only for its last guest.
     const isOnPeer =
@@ -77,6 +81,7 @@ function obstacleOn(site: Site, device: Device, node: number): Obstacle | undefi
       config.watchdog !== undefined && isWitnessProof && !isUnobserved && !(isHeard && isManaged(peer));
     if (!fencesItself && !hasFenceDevice(site, peer.id)) return 'unproven-fence';
   }
+  if (history.hasFailedWithPeer(node)) return 'unproven-copy';
   if (disk === 'Consistent' && !(isWitnessProof && history.hasOutlivedPeer(node))) return 'unproven-copy';
   // An operator may have made a peer that has power continue without the witness while this host was down.
   if (history.hasFoundPeerOn(node)) return 'possible-waiver';

@@ -158,7 +158,7 @@ async function checkRecovery(site: Site, client: Client, repairs = 0): Promise<b
     if (world.host(node).losses > losses && repairs < MAX_REPAIRS)
       return checkRecovery(site, client, repairs + 1);
     // The remedy also completes a departure that the operator had requested.
-    if (site.active.has(`leave:${node}`) && !world.host(node).hasDaemon)
+    if ((site.active.has(`leave:${node}`) || world.isEvacuated(node)) && !world.host(node).hasDaemon)
       return checkRecovery(site, client, repairs);
     // A standby is the operator's own decision, so lifting it takes a command of its own.
     const second = findRemedy(site, node, device);
