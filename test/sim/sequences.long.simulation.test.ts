@@ -117,6 +117,7 @@ const SITUATIONS: readonly (readonly [string, readonly string[]])[] = [
   ['recommended 122001177 load data-hangs:2/25 +0.4 standby:2 +0.4 daemon:2/69.2', []],
   ['pinned 122000874 load data-hangs:1 +28.2 leave:2/52.2', ['no-proof']],
   ['no-self-fencing 122001189 load lan:1 +113.4 daemon:2/74 +7 cable', ['no-proof']],
+  ['third-host 122001682 daemon:2/15 +15.6 mainboard:3 +6.4 cords:2', []],
 ];
 
 test.each(sample(SITUATIONS, 3))(

@@ -289,11 +289,11 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       // This node could not store the view, and the witness would stop acknowledging it in the holder's name.
       if (deps.membership().agreement.disk.isUnwritable) return;
       const isDecisive = !count(members, false).quorate;
-      // If the proposal failed because the peer has died or cannot write, the moved vote would contradict
-      // `lastVote` (witness-role.ts).
+      // If the proposal failed because the peer or a third node has died or cannot write, the moved vote would
+      // contradict `lastVote` (witness-role.ts).
       const { ledger } = deps.membership().agreement;
       const canWait = (id: NodeId): boolean =>
-        client.state.holders.includes(id) || nodeRecord(ledger, id).unwritable === true;
+        members.length > 2 || client.state.holders.includes(id) || nodeRecord(ledger, id).unwritable === true;
       if (isOptional() && members.length > 1 && members.every(canWait) && !isDecisive) return;
       if (isDecisive) await deps.yieldToPeer();
       const asked = client.ask({ epoch, members, incarnations });
