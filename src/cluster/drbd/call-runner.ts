@@ -193,6 +193,7 @@ export function createCallRunner(deps: CallRunnerDeps): CallRunner {
     if (!isHeld && call.inherited && clock.now() - call.askedAt < ASKED_AGAIN_MS) return;
     if (!step(call, 'settle')) return;
     forgetPeerCopy(call);
+    if (call.frozen) copies.continuesAlone(call.note.resource);
     if (isHeld) {
       answer(call, clock, outcome);
       void calls.save();

@@ -90,6 +90,8 @@ export interface CopyTracker {
    * as soon as the peer completes a handshake, even one that fails on this node. The mark stays until `endAlone`.
    */
   announceAlone(resources: readonly string[]): void;
+  /** Marks a Primary as diverged when it may continue without its only peer. A hung disk would prevent the next reading. */
+  continuesAlone(resource: string): void;
   /** Forbids the use of this copy until DRBD has compared it. Resolves with true once this node has stored that. */
   bar(resource: string): Promise<boolean>;
   /** Whether all members have stored that mark. True for a resource that is not in cluster.xml, which needs none. */
@@ -311,6 +313,13 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
         if (!announced.has(resource))
           announced.set(resource, pendingMark(copiesOf(resource), Math.round(clock.wall())));
       follow();
+    },
+    continuesAlone(resource) {
+      const record = records.get(resource);
+      if (record === undefined || record.diverged !== undefined || lastStates.get(resource)?.peers !== 1)
+        return;
+      records.set(resource, { ...record, diverged: { since: Math.round(clock.wall()) } });
+      publisher.follow();
     },
     async bar(resource) {
       const record = records.get(resource);
