@@ -92,6 +92,9 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       const message = `not fencing ${nameOf(node)}, whose services are still running: ${why}`;
       if (!run.record.spared)
         deps.emit({ name: 'fence.spared', node: nameOf(node), failover: run.id, message });
+      // A host that has been running needs no time to boot.
+      const { mayBeBooting: _, ...record } = run.record;
+      run.record = record;
       void update(run, { state: 'waiting', retryAt: null, spared: why !== undefined, lastError: why ?? '' });
     }
     return why !== undefined;
