@@ -9,7 +9,7 @@ import type { Millis } from '#src/base/ports.ts';
 import { FORWARD_MS } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { WhyFenced } from '#src/cluster/ledger/merge-view.ts';
-import { lastFenceFacts, repeatedFence } from '#src/cluster/ledger/records.ts';
+import { awaitsFence, lastFenceFacts, repeatedFence } from '#src/cluster/ledger/records.ts';
 import { quorumLoss } from '#src/cluster/ledger/reset-advice.ts';
 import { mayFenceWithoutView, votesOf } from '#src/cluster/ledger/votes.ts';
 import { advise } from '#src/conditions/advise.ts';
@@ -204,7 +204,9 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
       if (state?.what === 'backing-off') {
         return result('FAIL', `fencing ${node.name} failed: ${state.lastError}; retrying until it succeeds`);
       }
-      if (requests.get(node.id) !== request && activeView !== undefined)
+      // A fence that has begun continues although the node has restarted.
+      const isRunning = state !== undefined && awaitsFence(ledger, node.id);
+      if (requests.get(node.id) !== request && activeView !== undefined && !isRunning)
         return requestDropped(node, request, ledger);
     }
     return result('AGAIN', `${node.name} is not fenced yet; see picket status`);

@@ -12,7 +12,6 @@ import type { Waiver } from '#src/cluster/commands/waiver.ts';
 import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
 import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
 import { deviceFaults } from '#src/cluster/ledger/device-records.ts';
-import { isIdle } from '#src/cluster/ledger/idle-nodes.ts';
 import { awaitsFence, lastFenceFacts, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { mayFenceWithoutView } from '#src/cluster/ledger/votes.ts';
 import { warningsOf } from '#src/cluster/ledger/warning-records.ts';
@@ -249,7 +248,7 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     const { code, message } = await deps.operators().fence({ node: peer.name, action: 'off' });
     // The fence is refused for a node that is already recorded as down. The choice then reads its power state.
     if (code === 'SUCCESS' || (code === 'INVAL' && deviceMethods(peer).length > 0)) return undefined;
-    return result(code, advise`${message}; ${confirmation([peer])}`);
+    return result(code, advise`${message}; ${confirmation(deps.waiver().missing())}`);
   }
 
   async function decide(request: DrbdUseAllDataCommand): Promise<CommandResult> {
@@ -366,9 +365,10 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     const holders = config().nodes.filter(({ id }) =>
       usable.some((one) => one.peers.some((peer) => peer.id === id)),
     );
-    // A lost node without a copy would still prevent the starts.
+    // A lost node without a copy would still prevent the starts. One that this daemon has heard needs its own
+    // confirmation, because it may have been a member when the operator was asked.
     const lost = lostAmong(config().nodes, ledger()).filter(
-      (one) => !isIdle(ledger(), one.id) && !whyAlive(one),
+      ({ id }) => request.confirmDown === true && membership().peer(id)?.heartbeat === undefined,
     );
     const peers = [...new Set([...holders, ...lost])];
     const [alive] = peers.flatMap((peer) => whyAlive(peer) ?? []);
@@ -385,6 +385,8 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
       const refusal = await dismiss(peer, request);
       if (refusal !== undefined) return refusal;
     }
+    // A peer may have started its daemon just before the fence.
+    await settle(() => peers.every((peer) => whyAlive(peer) === undefined));
     // A copy may have become usable once its peer was recorded as off.
     const remaining = resources.filter((resource) => undecided().includes(resource));
     if (remaining.length === 0)

@@ -11,7 +11,7 @@ import { printError } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 
 const UNCHECKED =
-  'Continue only if you have verified that the peer has no power. If it is still running, its services will run twice.';
+  'Continue only if you have verified that every node named above has no power. If one is still running, its services will run twice.';
 
 export function declareDrbd(program: Command, end: End): void {
   program
@@ -21,10 +21,10 @@ export function declareDrbd(program: Command, end: End): void {
     .command('use-data [resource] [node]')
     .usage('[options] <resource> <node> | --all <node>')
     .description("use a node's copy of the data when its peer does not return")
-    .option('--all', 'power off the missing nodes, and use the copies of all disks that are waiting for them')
+    .option('--all', 'power off the missing peer, and use the copies of all disks that are waiting for it')
     .option(
       '--confirm-down',
-      'with --all: confirm that they are off, if a fence device or the witness does not respond',
+      'with --all: confirm that the missing nodes are off, if a fence device or the witness does not respond',
     )
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--json', 'print JSON')
