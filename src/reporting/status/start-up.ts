@@ -109,7 +109,7 @@ function ifHung(id: NodeId, input: StartUpInput): readonly Ending[] {
   if (sign !== undefined) return sign.isUnwritable && mayFence ? [takeOver(node.name)] : [];
   if (signOfPower(id, input) === undefined || input.booting?.has(id) === true) return [];
   if (mayFence) return [resetHung(node.name)];
-  const powerOff = advise`if ${node.name} is hung, reset it or power it off with its BMC or power button`;
+  const powerOff = advise`if ${node.name} is hung, reset it or disconnect it from power, and then follow the advice in the status`;
   return [{ ...powerOff, manual: true }];
 }
 
