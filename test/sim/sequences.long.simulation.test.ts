@@ -118,6 +118,15 @@ const SITUATIONS: readonly (readonly [string, readonly string[]])[] = [
   ['pinned 122000874 load data-hangs:1 +28.2 leave:2/52.2', ['no-proof']],
   ['no-self-fencing 122001189 load lan:1 +113.4 daemon:2/74 +7 cable', ['no-proof']],
   ['third-host 122001682 daemon:2/15 +15.6 mainboard:3 +6.4 cords:2', []],
+  ['recommended 123000222 feeder:2 +0.6 cords:2', ['no-proof']],
+  ['pinned 123000338 load migrate:1 +26.2 data-hangs:2/46.4 +3.8 guest-crash:2', ['failed-service']],
+  [
+    'recommended 123000856 load daemons/1.4 +0.4 witness-very-slow +35.8 cords:2/59.6 +6 data-hangs:1',
+    ['no-proof'],
+  ],
+  ['recommended 123000870 daemons +3.2 reset:1 +64 cords:2', ['no-proof']],
+  ['no-self-fencing 123001006 mainboard:1/2 +5.4 daemons +0.6 bmc:2', ['no-proof']],
+  ['no-witness 123001074 load cable/15.2 +0.6 disk-full:2 +6 daemon:2 +0.8 cords:1/1.6', ['no-proof']],
 ];
 
 test.each(sample(SITUATIONS, 3))(

@@ -9,6 +9,12 @@ export interface PairHistory {
   sample(): void;
   /** Records that the node has completed its departure. */
   left(node: number): void;
+  /** Records that the node's feeder was killed. The node withdraws its watchdog until it has armed it again. */
+  lostFeeder(node: number): void;
+  /** Whether the node has failed before that, and has not returned. */
+  hasFailedUnarmed(node: number): boolean;
+  /** Whether the node's data disk has ever hung. */
+  hasHadHungDisk(node: number): boolean;
   /** Whether a link connects the hosts in both directions. */
   areLinked(): boolean;
   /** Whether the node reaches a witness that can store a vote. */
@@ -42,6 +48,7 @@ export interface PairHistoryDeps {
 const AGREEMENT_MS: Millis = 35_000;
 /** The time for DRBD to connect to a peer or to detect its loss, and for the daemon to store that. */
 const CONTACT_MS: Millis = 8_000;
+const REARM_MS: Millis = 2_000;
 /** The witness needs up to two periodic writes to detect that its disk has failed or recovered. */
 const DISK_TEST_MS: Millis = 125_000;
 
@@ -71,6 +78,9 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
   const failedWithPeer = new Set<number>();
   /** For each node, when its peer last left, and its own number of power losses at that time. */
   const leftAlone = new Map<number, { readonly at: Millis; readonly losses: number }>();
+  const feederLostAt = new Map<number, Millis>();
+  const failedUnarmed = new Set<number>();
+  const hadHungDisk = new Set<number>();
   let diskFailedAt = -Infinity;
   /** The daemon that left last, which may still be exiting. */
   let departed: SimHost['daemon'];
@@ -115,6 +125,9 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
       if (duration('together', areTogether) > CONTACT_MS) acquainted.add(id);
       else if (!host.hasDaemon) acquainted.delete(id);
       sampleReboot(host);
+      if (deps.isDataDiskHung(id)) hadHungDisk.add(id);
+      if (works(host)) failedUnarmed.delete(id);
+      else if (now() - (feederLostAt.get(id) ?? -Infinity) <= REARM_MS) failedUnarmed.add(id);
       // DRBD reports the loss of its peer only after the local disk has responded.
       const detectsLoss = acquainted.has(id) && works(host) && !deps.isDataDiskHung(id);
       if (duration(`outlives ${id}`, detectsLoss && !peer.answers) > CONTACT_MS) survivors.add(id);
@@ -140,6 +153,9 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
       certain.set(peer.id, peer.losses);
       departed = peerOf(peer.id).daemon;
     },
+    lostFeeder: (node) => void feederLostAt.set(node, now()),
+    hasFailedUnarmed: (node) => failedUnarmed.has(node),
+    hasHadHungDisk: (node) => hadHungDisk.has(node),
     areLinked,
     hasWitness,
     mustBeIndependent: (node) => certain.has(node),

@@ -155,7 +155,13 @@ export const EVENTS = {
     },
   },
   'daemon-crash': { weight: 2, begin: applies((node) => ({ kind: 'kill-daemon', node, restart: true })) },
-  feeder: { weight: 2, begin: ({ world }, node) => world.host(node).killFeeder() },
+  feeder: {
+    weight: 2,
+    begin({ world }, node) {
+      world.host(node).killFeeder();
+      world.history.lostFeeder(node);
+    },
+  },
   'dead-watchdogs': resetsBy(2, 'software'),
   /** Even the reset in software fails. */
   'no-resets': resetsBy(1, 'nothing'),

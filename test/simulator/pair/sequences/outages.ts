@@ -78,7 +78,11 @@ function obstacleOn(site: Site, device: Device, node: number): Obstacle | undefi
     const isUnobserved = stayedUp && !history.hasMetPeer(node);
     // A host whose daemon responds renews its lease.
     const fencesItself =
-      config.watchdog !== undefined && isWitnessProof && !isUnobserved && !(isHeard && isManaged(peer));
+      config.watchdog !== undefined &&
+      !history.hasFailedUnarmed(peer.id) &&
+      isWitnessProof &&
+      !isUnobserved &&
+      !(isHeard && isManaged(peer));
     if (!fencesItself && !hasFenceDevice(site, peer.id)) return 'unproven-fence';
   }
   if (history.hasFailedWithPeer(node)) return 'unproven-copy';

@@ -124,6 +124,13 @@ async function settle(site: Site, client: Client): Promise<void> {
   });
 }
 
+/** Whether a hung disk has made a stop fail. S7 leaves that to the operator, who cleans it up after the repair. */
+function hasFailedStop({ world }: Site, node: number, device: Device): boolean {
+  const { services = [] } = world.host(node).daemon?.status() ?? {};
+  const failed = services.find(({ id, state }) => state === 'failed' && device.services.includes(id));
+  return world.hosts.some(({ id, name }) => name === failed?.owner && world.history.hasHadHungDisk(id));
+}
+
 /** Resolves with true if a guest needed an operator. `repairs` counts the hosts that the operator has made usable. */
 async function checkRecovery(site: Site, client: Client, repairs = 0): Promise<boolean> {
   const { world } = site;
@@ -135,6 +142,10 @@ async function checkRecovery(site: Site, client: Client, repairs = 0): Promise<b
     if (isServed() || (isHelped && (await waitFor(site, AFTERMATH_MS, isServed)))) continue;
     const { node, obstacle } = judgeOutage(site, device) ?? {};
     if (node === undefined) continue;
+    if (obstacle === undefined && hasFailedStop(site, node, device)) {
+      isHelped = true;
+      continue;
+    }
     if (obstacle === undefined)
       throw violation(`needless wait: ${device.name} is down although a usable host can safely run it`);
     const outage = `dead end: ${device.name} is down (${obstacle})`;
