@@ -27,7 +27,7 @@ export const REPORTED_WAITS = {
   'view.missing-nodes': {
     area: 'daemon',
     title: ({ nodes = [] }) => `waiting for ${nodes.join(', ')} to join`,
-    impact: unlessIdle(() => 'no services are started'),
+    impact: () => 'no services are started',
     render: ({ signs, ends }: Nodes & { signs: readonly string[]; ends: readonly Advice[] }) => ({
       cause: signs.join('; '),
       ends,
@@ -101,7 +101,7 @@ export const REPORTED_WAITS = {
   'fence.booting': {
     area: 'fencing',
     title: ({ node }) => `${node} has not joined and may still be booting`,
-    impact: () => 'no services are started',
+    impact: unlessIdle(() => 'no services are started'),
     render: (facts: LostNode) =>
       lost(
         facts,

@@ -52,12 +52,12 @@ export function nodeRecord(ledger: Ledger, id: NodeId): NodeRecord {
   return NODE_RECORD.read(ledger.get(nodeKey(id))?.value) ?? NEVER_SEEN;
 }
 
-/** Returns the lost nodes. Their services cannot start elsewhere until they are confirmed off. */
+/** Returns the lost nodes, except idle ones. No service starts until they are confirmed off. */
 export function lostAmong<T extends { readonly id: NodeId }>(
   nodes: readonly T[],
   ledger: Ledger,
 ): readonly T[] {
-  return nodes.filter(({ id }) => nodeRecord(ledger, id).standing === 'lost');
+  return nodes.filter(({ id }) => nodeRecord(ledger, id).standing === 'lost' && !nodeRecord(ledger, id).idle);
 }
 
 /** Limits the size of a node record. A node that returns after missing more starts than this causes a needless fence. */

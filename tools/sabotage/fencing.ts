@@ -59,7 +59,7 @@ export const FENCING: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/coordinator/coordinator.ts',
-        find: 'const lost = fences.lost().filter((id) => !isIdle(ledger, id));',
+        find: 'const lost = awaited();',
         replace: 'const lost: readonly NodeId[] = [];',
       },
       {
@@ -78,7 +78,7 @@ export const FENCING: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/coordinator/coordinator.ts',
-        find: 'const lost = fences.lost().filter((id) => !isIdle(ledger, id));',
+        find: 'const lost = awaited();',
         replace: 'const lost: readonly NodeId[] = [];',
       },
     ],

@@ -128,10 +128,13 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     return absent ?? directives.startsBlocked(inPlace) ?? deps.configuration.startsBlocked();
   }
 
+  /** The lost nodes that may be running services. */
+  const awaited = (): readonly NodeId[] => fences.lost().filter((id) => !isIdle(ledger, id));
+
   function absentNodes(): string | undefined {
     const held = deps.held().filter((id) => !isIdle(ledger, id));
     if (held.length > 0) return heldReason(held, ledger, nodeName);
-    const lost = fences.lost().filter((id) => !isIdle(ledger, id));
+    const lost = awaited();
     if (lost.length === 0) return undefined;
     return `${lost.map(nodeName).join(', ')} ${lost.length === 1 ? 'is' : 'are'} lost and not fenced yet`;
   }
@@ -386,15 +389,16 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     decisionsBlocked,
     startsBlocked,
     movesBlocked,
-    spared: () => fences.lost().filter(fences.isSpared).map(nodeName)[0],
+    spared: () => awaited().filter(fences.isSpared).map(nodeName)[0],
     recordLeft(node) {
       if (stopped) return Promise.resolve(false);
       gone.add(node);
-      const { incarnation, predecessors } = nodeRecord(ledger, node);
+      const { incarnation, predecessors, idle } = nodeRecord(ledger, node);
       const record: NodeRecord = {
         standing: 'left',
         incarnation,
         ...(predecessors && { predecessors }),
+        ...(idle && { idle }),
         since: clock.wall(),
         why: 'left the cluster cleanly',
       };

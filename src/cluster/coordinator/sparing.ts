@@ -46,6 +46,7 @@ export interface SparingDeps extends Pick<NodeContext, 'clock' | 'config' | 'log
 
 /** The ports of a switch that has restarted come up as much as 30 s apart. */
 const UNREACHABLE_MS: Millis = 45_000;
+const NO_BENEFIT = 'a fence would restore no service';
 
 /** Returns a function that gives the reason why a node is spared, or undefined. It must be called about once per second. */
 export function createSparing(deps: SparingDeps): (node: NodeId) => string | undefined {
@@ -161,6 +162,7 @@ export function createSparing(deps: SparingDeps): (node: NodeId) => string | und
     // A watchdog that no process feeds has reset its host, so a closed port then shows that Picket was stopped there.
     const isSilent = (membership.peer(node)?.silentFor ?? Infinity) > config().heartbeat.initdead;
     if (!hasKeeper && isSilent && currentTerms(deps.ledger(), node)?.armed === true) return undefined;
+    if (hasKeeper && nodeRecord(deps.ledger(), node).idle) return NO_BENEFIT;
     // A closed port is weaker evidence than a keeper, and other services than guests restart quickly.
     if (!hasKeeper && dependent === undefined && !services.index.on(node).some(deps.isGuest))
       return undefined;
@@ -175,8 +177,6 @@ export function createSparing(deps: SparingDeps): (node: NodeId) => string | und
       return undefined;
     }
     if (dependent !== undefined) return `${dependent} has no local disk, and is using the copy on ${name}`;
-    return isNeeded
-      ? `DRBD has not updated the other copies of the disks on ${name} yet`
-      : 'a fence would restore no service';
+    return isNeeded ? `DRBD has not updated the other copies of the disks on ${name} yet` : NO_BENEFIT;
   };
 }

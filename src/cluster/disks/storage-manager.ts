@@ -10,7 +10,7 @@ import { storageWarnings } from '#src/cluster/ledger/storage-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Agent, AgentRegistry } from '#src/config/agent.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import { nodeRecord } from '#src/membership/ledger.ts';
+import { lostAmong } from '#src/membership/ledger.ts';
 import type { DiskUser } from '#src/preflight/disks/conflicts.ts';
 import type { DiskIdentities } from '#src/preflight/disks/identity.ts';
 import { groupByStorage, readableDisks, type Storage } from '../../preflight/disks/storage-targets.ts';
@@ -69,7 +69,7 @@ export function createStorageManager(deps: StorageManagerDeps): StorageManager {
   }
 
   async function isFencing(): Promise<boolean> {
-    if (config().nodes.some(({ id }) => nodeRecord(ledger(), id).standing === 'lost')) return true;
+    if (lostAmong(config().nodes, ledger()).length > 0) return true;
     const resources = (await drbd?.query()) ?? [];
     return !('problem' in resources) && resources.some(({ suspended }) => suspended.length > 0);
   }

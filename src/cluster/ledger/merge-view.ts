@@ -130,7 +130,8 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
   for (const node of config.nodes) {
     const { idle, ...record } = records.get(node.id) ?? nodeRecord(base, node.id);
     // The previous release would keep the proof without checking it.
-    const isIdle = nodes.every((id) => upgraded?.includes(id)) && provesIdle(node, input, config);
+    const isIdle =
+      nodes.every((id) => upgraded?.includes(id)) && provesIdle(node, input, given.config, config);
     if (isIdle || idle) changes.set(nodeKey(node.id), { ...record, ...(isIdle && { idle: true }) });
   }
   // A node that left has stopped its watchdog and may be unable to arm it again in the same boot, so its watchdog

@@ -89,7 +89,7 @@ export function clusterFields(
   input: SummaryInput,
 ): Omit<StatusDocument, 'nodes' | 'services' | 'fences' | 'waits' | 'warnings'> {
   const { config, view, ledger } = input;
-  const lost = lostAmong(config.nodes, ledger).flatMap(({ id, name }) => (isIdle(ledger, id) ? [] : name));
+  const lost = lostAmong(config.nodes, ledger).map(({ name }) => name);
   const awaited = config.nodes.some(({ id }) => isSpared(ledger, id)) ? 'rejoin' : 'be fenced';
   const held = heldNodes(input).filter((id) => !isIdle(ledger, id));
   const { quorate } = input.quorum;

@@ -12,7 +12,6 @@ import { unstoredWarnings } from '#src/cluster/health/unstored.ts';
 import { isRebootPending, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { whyCannotStart } from '#src/cluster/ledger/fitness-records.ts';
 import { healthRecord, UNFENCE_CHECK } from '#src/cluster/ledger/health-records.ts';
-import { isIdle } from '#src/cluster/ledger/idle-nodes.ts';
 import { invalidRecordWarnings } from '#src/cluster/ledger/invalid-records.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { powerOnOf, serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -360,7 +359,7 @@ function holdWaits(input: StatusInput): readonly Condition[] {
 /** The waits of individual services. A fence, lock, maintenance or shutdown that blocks all services is listed once instead. */
 function waitsOfServices(input: StatusInput): readonly Condition[] {
   const { view, ledger, config } = input;
-  const isLost = lostAmong(config.nodes, ledger).some(({ id }) => !isIdle(ledger, id));
+  const isLost = lostAmong(config.nodes, ledger).length > 0;
   if (view === undefined || isLost || directiveReason(ledger) !== '') return [];
   const members = view.members.map(({ id }) => id);
   const entry = (id: string): ServiceEntry | undefined => serviceEntry(ledger, id);

@@ -3,7 +3,7 @@ import { inMaintenance, standbyDirective } from '#src/cluster/ledger/directive-r
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { shutdownOf } from '#src/cluster/ledger/shutdown-record.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { nodeRecord } from '#src/membership/ledger.ts';
+import { lostAmong } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
 
@@ -15,7 +15,7 @@ export function isBusy(
   self: NodeId,
 ): boolean {
   if (view === undefined || shutdownOf(ledger, view.members) !== undefined) return true;
-  if (nodes.some(({ id }) => nodeRecord(ledger, id).standing === 'lost')) return true;
+  if (lostAmong(nodes, ledger).length > 0) return true;
   return services.some(({ id }) => {
     const entry = serviceEntry(ledger, id);
     return (entry?.state === 'starting' || entry?.state === 'migrating') && mayRunOn(entry).includes(self);

@@ -585,6 +585,14 @@ describe('a node without a vote on which no service is allowed', () => {
     expect([isIdleAfter([alone]), isIdleAfter([alone, together])]).toEqual([false, false]);
   });
 
+  test('stays idle if a service is allowed on it or removed during its absence', () => {
+    const lost = merge([acceptance(1, 'stopped', together), acceptance(2, 'stopped', together)], { context });
+    const [allowed, removed] = [config.services, []].map((services) => ({
+      config: { ...config, nodes, services },
+    }));
+    expect([isIdleAfter([lost, lost], allowed), isIdleAfter([together], removed)]).toEqual([true, true]);
+  });
+
   test('is not idle if it has reported a service', () => {
     const reports = [acceptance(1, 'stopped'), acceptance(2, 'stopped'), acceptance(3, 'may-run')];
     const ledger = merge(reports, { context });

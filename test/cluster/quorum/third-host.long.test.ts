@@ -243,10 +243,46 @@ describe('a pair with a witness and a third host', () => {
     const world = await withUnfencedThird(initial(3, { drbd: true, self: false }));
     const wait = statusOf(world, 1).conditions?.find(({ code }) => code === 'fence.failed');
     expect(wait).toMatchObject({ node: 'node3', idle: true });
+    await failsOver(world);
+    expect(statusOf(world, 1).nodes[2]?.standing).toBe('lost');
+  });
+
+  async function failsOver(world: World): Promise<void> {
     world.apply({ kind: 'device', node: 2, mode: 'drops-on', ms: 3_600_000 });
     world.apply({ kind: 'power-off', node: 2 });
     await untilOn(world, 1);
-    expect(statusOf(world, 1).nodes[2]?.standing).toBe('lost');
+  }
+
+  test.each([
+    ['adds a service', `<service name="g3" nodes="node1">${guest('g3')}</service>`],
+    ['allows a service there', `<service name="g3">${guest('g3')}</service>`],
+  ])('applies a change that %s while that host is lost, and still fails over', async (_, service) => {
+    const xml = initial(3, { drbd: true, self: false });
+    const world = await withUnfencedThird(xml);
+    const next = xml.replace('</rm>', `${service}</rm>`).replace('config_version="1"', 'config_version="2"');
+    void world.host(1).daemon?.config.push({ text: configText(configOf(next)), who: 'root', why: '' });
+    await world.until('the new service runs', () => world.where('service:g3').length === 1);
+    await failsOver(world);
+  });
+
+  test('starts after a blackout if that host had left and has no power', async () => {
+    const world = await started(initial(3, { drbd: true, self: false }));
+    world.apply({ kind: 'leave', node: 3 });
+    await world.run(15_000);
+    pullCords(world, 3);
+    for (const node of [1, 2]) world.apply({ kind: 'reset', node });
+    await untilOn(world, 1, 2);
+  });
+
+  test('migrates on request while that host has no daemon, and does not fence it with a voter', async () => {
+    const world = await started(initial(3, { drbd: true }));
+    world.host(3).killDaemon();
+    await world.run(20_000);
+    world.apply({ kind: 'operator', node: 1, verb: 'migrate', service: 'service:g1', target: 2 });
+    await untilOn(world, 2);
+    await world.run(10_000);
+    await failsOver(world);
+    expect(world.host(3).losses).toBe(0);
   });
 
   test('waits for an unfenced third host that may run a service', async () => {

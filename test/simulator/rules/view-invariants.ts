@@ -4,8 +4,7 @@
  */
 import type { Millis } from '#src/base/ports.ts';
 import { type WitnessRole, witnessRole } from '#src/cluster/ledger/witness-role.ts';
-import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
-import { mayRunOn } from '#src/config/services/may-run.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
 import type { LedgerRecord, Member, NodeStanding, View } from '#src/membership/types.ts';
@@ -161,17 +160,17 @@ export function createViewInvariants({
     return undefined;
   }
 
-  /** Returns a node that is lost or held according to the ledger that `node` has stored for that view, and could run a service. */
+  /** Returns a node that is lost or held according to the ledger that `node` has stored for that view, and is not idle. */
   function lostFor(node: number, view: View): number | undefined {
     const state = stored(node);
     if (state === undefined || state === 'damaged' || state.view === undefined) return undefined;
     if (compareEpochs(state.view.epoch, view.epoch) !== 0) return undefined;
     const ledger = toLedger(state.records);
-    const mayRunAny = ({ id, votes }: NodeConfig): boolean =>
-      votes > 0 || config().services.some((one) => mayRunOn(one, config(), id));
-    const unproven = config().nodes.find(
-      (one) => UNPROVEN.includes(nodeRecord(ledger, one.id).standing) && mayRunAny(one),
-    );
+    // S2 checks against the world that an idle node really runs nothing.
+    const unproven = config().nodes.find(({ id, votes }) => {
+      const { standing, idle } = nodeRecord(ledger, id);
+      return UNPROVEN.includes(standing) && !(idle && votes === 0);
+    });
     return unproven?.id;
   }
 

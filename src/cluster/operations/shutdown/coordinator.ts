@@ -118,7 +118,10 @@ export function createShutdownCoordinator(deps: ShutdownCoordinatorDeps): Shutdo
    * would power them on again, so it must join the shutdown first.
    */
   function waitsForAbsent(): boolean {
-    const fenceTime = deps.quorate() && deps.fences.lost().length > 0 ? fenceBy - clock.now() : 0;
+    const fenceTime =
+      deps.quorate() && deps.fences.lost().some((id) => !nodeRecord(deps.ledger, id).idle)
+        ? fenceBy - clock.now()
+        : 0;
     const times = deps.config().nodes.map(({ id }) => bootTime(id));
     const remaining = Math.min(Math.max(fenceTime, ...times), deadline.remaining());
     cancelWait?.();
