@@ -553,8 +553,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       disksOf(service, node).every((device) => device.sides[node - 1]?.role === 'Primary'),
     isSuspended: (service, node) => disksOf(service, node).some(({ sides }) => sides[node - 1]?.frozen),
     demote(service, node) {
-      for (const copy of disksOf(service, node).flatMap(({ sides }) => sides[node - 1] ?? []))
-        copy.role = 'Secondary';
+      for (const one of disksOf(service, node)) if (one.sides[node - 1]) side(one, node).role = 'Secondary';
       changed();
     },
     isInUse: (service, node) =>
