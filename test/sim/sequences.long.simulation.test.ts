@@ -129,7 +129,7 @@ const SITUATIONS: readonly (readonly [string, readonly string[]])[] = [
   ['no-witness 123001074 load cable/15.2 +0.6 disk-full:2 +6 daemon:2 +0.8 cords:1/1.6', ['no-proof']],
 ];
 
-test.each(sample(SITUATIONS, 3))(
+test.each(sample(SITUATIONS, 4))(
   '"%s" needs the exemptions %j',
   { timeout: 600_000 },
   async (text, exemptions) => {

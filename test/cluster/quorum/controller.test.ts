@@ -46,7 +46,7 @@ function fixture(config = WITNESSED) {
     config: () => config,
     keys: KEYS,
     membership: () => membership,
-    local: {},
+    local: { prerequisites: { known: () => [] } },
     nodeName: String,
     ports: { clock, datagrams: wayTo(witness, () => up), random: createRandom(), commands: {} },
     log: SILENT,

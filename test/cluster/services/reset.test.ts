@@ -4,6 +4,7 @@ import type { DirectiveRecord } from '#src/cluster/ledger/directive-records.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
 import { createRebootCoordinator } from '#src/cluster/operations/reboot/coordinator.ts';
 import { createDrain, type DrainDeps } from '#src/cluster/services/drain.ts';
+import { createServiceIndex } from '#src/resources/rules/service-index.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { incarnation, view } from '#test/membership/support/samples.ts';
@@ -33,7 +34,8 @@ function isReset(web: ServiceEntry): boolean {
       directive = next;
     },
   } as unknown as Directives;
-  const services = { entry: () => web } as unknown as DrainDeps['services'];
+  const index = createServiceIndex(config.services, () => web);
+  const services = { index, entry: index.entry } as unknown as DrainDeps['services'];
   const members = new Set([1, 2, 3]);
   const drain = createDrain({
     returns: { remember: () => {} },
