@@ -214,22 +214,34 @@ describe('a pair with a witness and a third host', () => {
     await untilOn(world, 2);
   });
 
-  test.each(sample([600, 60_000], 2))(
-    'continues if a voter drops out %i ms after the third host',
-    async (ms) => {
-      const world = await started(initial(3, { drbd: true }));
-      pullCords(world, 3);
-      await world.run(ms);
-      world.apply({ kind: 'disk', node: 2, mode: 'read-only' });
-      await world.run(19_000);
-      world.apply({ kind: 'device', node: 1, mode: 'drops-on', ms: 3_600_000 });
-      world.apply({ kind: 'power-off', node: 1 });
-      await world.run(40_000);
-      world.apply({ kind: 'disk', node: 2, mode: 'ok' });
-      await untilOn(world, 2);
-      expect(world.host(2).losses).toBe(0);
-    },
-  );
+  async function afterVoterDropsOut(ms: number): Promise<World> {
+    const world = await started(initial(3, { drbd: true }));
+    pullCords(world, 3);
+    await world.run(ms);
+    world.apply({ kind: 'disk', node: 2, mode: 'read-only' });
+    await world.run(19_000);
+    world.apply({ kind: 'device', node: 1, mode: 'drops-on', ms: 3_600_000 });
+    world.apply({ kind: 'power-off', node: 1 });
+    await world.run(40_000);
+    world.apply({ kind: 'disk', node: 2, mode: 'ok' });
+    return world;
+  }
+
+  test('continues if a voter drops out together with the third host', async () => {
+    const world = await afterVoterDropsOut(600);
+    await untilOn(world, 2);
+    expect(world.host(2).losses).toBe(0);
+  });
+
+  ifThorough(test)('needs one command if a voter drops out after the fence of the third host', async () => {
+    const world = await afterVoterDropsOut(60_000);
+    await world.run(90_000);
+    const command = 'picket confirm-down node3';
+    expect(printed(world, 2)).toContain(command);
+    world.apply({ kind: 'follow-advice', node: 2, command });
+    await untilOn(world, 2);
+    expect(world.host(2).losses).toBe(0);
+  });
 
   /** Nothing can prove that node 3 is off. */
   async function withUnfencedThird(xml: string): Promise<World> {
