@@ -44,12 +44,12 @@ export function createHostCheck(
     return problems.list.map(withArea);
   }
 
-  return async ({ text, name, only }, before) => {
+  return async ({ text, name, only }, before, within = HOST_CHECK_MS) => {
     const questions = await readForHost({ text, name, node });
     if (!('wanted' in questions)) return questions.problems.map(withArea);
     const wanted = await selectRequirements(ports.clock, questions, before, only);
     const selected = { ...questions, wanted, ...(only && { uses: [], services: [] }) };
-    const found = await checkHost(selected, { ports, agents, runDirectory, before }, HOST_CHECK_MS);
+    const found = await checkHost(selected, { ports, agents, runDirectory, before }, within);
     return only === undefined && questions.secrets.length > 0 ? [...found, ...(await ownFile())] : found;
   };
 }

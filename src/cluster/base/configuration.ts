@@ -62,8 +62,9 @@ export interface TextToCheck {
   readonly only?: 'new' | 'drbd';
 }
 
-/** `before` lists the services that may be running here now. Never rejects, and resolves within HOST_CHECK_MS. */
+/** `before` lists the services that may be running here now. Never rejects. `within` defaults to HOST_CHECK_MS. */
 export type HostCheck = (
   what: TextToCheck,
   before: readonly ServiceConfig[],
+  within?: number,
 ) => Promise<readonly ConfigProblem[]>;

@@ -39,6 +39,8 @@ const FIRST_DELAY_MS: Millis = 30_000;
 export const STRAY_SCAN_MS: Millis = 5_000;
 /** A check that is still running then is reported as unavailable, so that doctor gets the other results in time. */
 export const INSPECTION_MS: Millis = HOST_CHECK_MS + 2_000;
+/** Only a complete check clears a finding, so a periodic one gets this much more time. */
+const SLOW_HOST_MS: Millis = 90_000;
 /** This is shorter than the timeout of the call `host-summary`. */
 const REINSPECT_MS: Millis = 3_000;
 
@@ -130,13 +132,15 @@ export function createHostWatch(deps: PartContext): HostWatch {
 
   const checks: HostWatch['checks'] = inspection('checks', {
     interval: 30 * MINUTE,
+    extension: SLOW_HOST_MS,
     async read(isRequested) {
       const start = clock.now();
+      const within = HOST_CHECK_MS + (isRequested ? 0 : SLOW_HOST_MS);
       const [problems = []] = await Promise.all([
-        deps.checkHost?.({ text: state.configText, name: 'cluster.xml' }, config().services),
+        deps.checkHost?.({ text: state.configText, name: 'cluster.xml' }, config().services, within),
         isRequested && core.refreshFitness(),
       ]);
-      return { problems, isLate: clock.now() - start >= HOST_CHECK_MS };
+      return { problems, isLate: clock.now() - start >= within };
     },
     problems: ({ problems }) => problems.map((problem) => failedCheck(node, problem)),
     isComplete: ({ problems, isLate }) => !isLate && !problems.some(({ timedOut }) => timedOut),

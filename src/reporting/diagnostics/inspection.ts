@@ -21,6 +21,8 @@ const MAX_PER_CODE = 3;
 export interface InspectionRules<Facts> {
   /** The interval while there is no fault. */
   readonly interval: Millis;
+  /** Extends the time limit of the periodic runs, for which no operator waits. */
+  readonly extension?: Millis;
   read(isRequested: boolean): Promise<Facts | undefined> | undefined;
   problems(facts: Facts): readonly HostProblem[];
   /** Facts that are incomplete do not prove a repair. */
@@ -83,7 +85,8 @@ export function createInspection<Facts>(
 
   async function run(isRequested: boolean): ReturnType<Inspection<Facts>['run']> {
     const mine = ++started;
-    const result = await waitAtMost(clock, limit, Promise.all([rules.read(isRequested)]));
+    const within = limit + (isRequested ? 0 : (rules.extension ?? 0));
+    const result = await waitAtMost(clock, within, Promise.all([rules.read(isRequested)]));
     const facts = result?.[0];
     const errors =
       facts === undefined ? [] : rules.problems(facts).filter(({ severity }) => severity === 'error');

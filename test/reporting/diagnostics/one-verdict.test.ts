@@ -26,6 +26,8 @@ interface Fault {
   readonly key?: KeyProblem;
   readonly drbd?: readonly DrbdResource[] | DrbdProblem;
   readonly problems?: readonly ConfigProblem[];
+  /** The time that the host check needs. */
+  readonly checkMs?: number;
   readonly strays?: readonly StrayCopy[];
   /** A condition that the core does not publish. */
   readonly local?: Condition;
@@ -75,9 +77,18 @@ const FAULTS: Record<HostFaultCode, Fault & { readonly staysReady?: true; readon
 async function startPair() {
   let fault: Fault = {};
   let inspections = 0;
+  /** The host checks in progress, with the time of their end. */
+  const slow = new Map<() => void, number>();
   const on = (node: number): Fault => (node === 2 ? fault : {});
   const world = createWorldFrom(clusterConfig({ nodes: 2, services: [{ name: 'web' }] }), 1, undefined, {
-    hostCheckOf: (node) => async () => on(node).problems ?? [],
+    hostCheckOf:
+      (node) =>
+      async (_what, _before, within = 15_000) => {
+        const { problems = [], checkMs } = on(node);
+        if (checkMs !== undefined)
+          await new Promise<void>((done) => slow.set(done, world.now + Math.min(checkMs, within)));
+        return problems;
+      },
     inspectedOf: (node) => ({
       async inspectHost() {
         inspections += 1;
@@ -109,6 +120,9 @@ async function startPair() {
     world,
     daemon,
     verdicts,
+    endSlowChecks() {
+      for (const [done, end] of slow) if (world.now >= end) done();
+    },
     inspections: () => inspections,
     readiness: () => statuses().map(({ readiness }) => readiness?.state),
     codes: () => statusOf(world, 1).conditions?.map(({ code }) => code),
@@ -169,6 +183,15 @@ test('faults are detected without doctor, and clear in about a minute', async ()
   await pair.world.run(90_000);
   expect(pair.codes()).toEqual(['node.has-errors']);
   expect(pair.inspections()).toBe(before);
+});
+
+test('a finding clears on a host whose check takes longer than doctor waits', async () => {
+  const pair = await startPair();
+  pair.set(FAULTS['host.check-failed']);
+  expect(await pair.errors()).toEqual(['host.check-failed']);
+  pair.set({ checkMs: 40_000 });
+  for (let second = 0; second < 120; second += 1) await pair.world.run(1_000).then(pair.endSlowChecks);
+  expect(pair.verdicts()).toEqual(['OK', 'OK']);
 });
 
 test('blocked DRBD commands end "Failover ready" within four minutes', async () => {
