@@ -199,6 +199,18 @@ describe('disk verify', () => {
   });
 });
 
+test('drbd resolve names the remedy if it was interrupted while DRBD 9 had no peer', async () => {
+  const world = Object.assign(await populatedWorld(), { drbdVersion: 9 as const });
+  splitBrain(world, 'spare');
+  const resolve = drbdResolve('spare', 'node2', false);
+  const { changes } = await succeed(structuredClone(world), resolve);
+  await run(world, resolve, { crashAfter: changes.findIndex((one) => one.includes('del-peer')) + 1 });
+  expect((await run(world, resolve)).message).toContain('on node1. Run there: drbdadm adjust spare');
+  adjust(world, world.hosts[0], 'spare');
+  await succeed(world, resolve);
+  expect(contentsOf(world, 'spare')).toEqual(['changes of node1', 'changes of node1']);
+});
+
 describe.each([8, 9] as const)('drbd resolve on DRBD %i', (drbdVersion) => {
   test('cancels an interrupted request to discard the other copy', async () => {
     const world = Object.assign(await populatedWorld(), { drbdVersion });

@@ -44,8 +44,11 @@ export async function inspectSplitBrain(cluster: Cluster, name: string): Promise
   const ids = servicesOf(cluster, name).map(({ id }) => id);
   const both = await Promise.all(
     copies.map(async (copy): Promise<SplitCopy> => {
-      const { role, disks } =
+      const { role, disks, connections } =
         copy.status ?? fail(`DRBD ${name} is down on ${copy.name}. Run there: drbdadm adjust ${name}`);
+      // This is the result of an interrupted cancelDiscard.
+      if (traitsOf(copy).remembersDiscard && connections.every(({ peerId }) => peerId === undefined))
+        fail(`DRBD ${name} has no peer on ${copy.name}. Run there: drbdadm adjust ${name}`);
       if (disks.includes('Diskless'))
         fail(
           `DRBD ${name} has no disk on ${copy.name}, which is not a split brain. After replacing the disk, run: picket node rebuild ${copy.name}`,

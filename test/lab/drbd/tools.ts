@@ -133,6 +133,8 @@ export async function drbdsetup(argv: readonly string[], host: ToolHost): Promis
     const usage = `\nUSAGE: drbdsetup-84 command device arguments options\n`;
     return { code: 20, output: usage, errors: `drbdsetup-84: unrecognized option '${strange ?? command}'` };
   }
+  if (command === 'status' && !options.includes('--verbose'))
+    return { code: 20, errors: 'the lab models only drbdsetup status --verbose' };
   const shown = host.shown().filter(({ name, side }) => side.up && ['all', name].includes(wanted));
   return shown.length === 0 && wanted !== 'all'
     ? { code: 10, errors: `${wanted}: No such resource` }

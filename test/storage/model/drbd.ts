@@ -57,7 +57,7 @@ export function adjust(world: World, host: Host, name: string): void {
   if (resource.network === 'Connected' && String(resource.addresses) !== String(addresses))
     disconnect(world, host, name);
   if (resource.network === 'StandAlone') resource.network = 'Connecting';
-  host.resources.set(name, Object.assign(resource, { addresses, secret }));
+  host.resources.set(name, Object.assign(resource, { addresses, secret, lacksPeer: false }));
 }
 
 /** With a fencing policy, an orderly disconnect outdates the peer of a Primary, and calls no handler. */
@@ -93,8 +93,8 @@ function status(world: World, host: Host, name: string): string {
   const { resource, metadata } = replicaOf(world, host, name);
   const local = `${name} role:${resource.role} suspended:no\n  volume:0 disk:${metadata.disk}\n`;
   const withPeer = (connection: string, role: string, replication: string, disk: string): string =>
-    `${local}  peer connection:${connection} role:${role}\n    volume:0 replication:${replication} peer-disk:${disk}\n`;
-  if (resource.network === 'StandAlone' && world.drbdVersion !== 9) return local;
+    `${local}  peer ${world.drbdVersion === 9 ? 'node-id:1 ' : ''}connection:${connection} role:${role}\n    volume:0 replication:${replication} peer-disk:${disk}\n`;
+  if (resource.network === 'StandAlone' && (world.drbdVersion !== 9 || resource.lacksPeer)) return local;
   if (resource.network !== 'Connected') return withPeer(resource.network, 'Unknown', 'Off', 'DUnknown');
   const peer = replicaOf(world, hostsWith(world, host, name).find((one) => one !== host) ?? host, name);
   const direction = metadata.disk === 'UpToDate' ? 'SyncSource' : 'SyncTarget';
@@ -135,6 +135,7 @@ export const DRBD_QUERIES: Programs = {
       if (definitionsOf(host).some((one) => one[key] === draft[key])) refuse(`conflicting use of ${key}`);
   },
   'drbdadm get-gi'({ world, host, last }) {
+    if (host.resources.get(last)?.lacksPeer) refuse('Unknown connection');
     const { generations } =
       volumeAt(world, host, definitionOf(host, last).backing).metadata ?? refuse('No valid meta data found');
     const ids = [2, 0, 0, 0].map((initial, index) =>
@@ -177,7 +178,11 @@ export const DRBD_CHANGES: Programs = {
   },
   'drbdadm del-peer'({ world, host, last }) {
     if (world.drbdVersion !== 9) refuse("Unknown command 'del-peer'");
-    Object.assign(replicaOf(world, host, last).resource, { network: 'StandAlone', discards: false });
+    Object.assign(replicaOf(world, host, last).resource, {
+      network: 'StandAlone',
+      discards: false,
+      lacksPeer: true,
+    });
   },
   'drbdadm connect'({ world, host, last, has }) {
     const { resource } = replicaOf(world, host, last);

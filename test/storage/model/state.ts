@@ -47,6 +47,8 @@ export interface Resource {
   role: 'Primary' | 'Secondary';
   network: 'StandAlone' | 'Connecting' | 'Connected';
   discards: boolean;
+  /** DRBD 9 after `del-peer`. */
+  lacksPeer?: boolean;
   /** The settings of the last `connect`: the addresses of both hosts, and the shared secret. */
   addresses: string[];
   secret: string | undefined;
