@@ -13,8 +13,8 @@ export type ReportRequest = Extract<Request, { type: 'report' }>;
 /** Outcome of a command sent to a member. */
 export type Performed =
   | ({ readonly kind: 'done' } & Omit<Extract<Reply, { type: 'performed' }>, 'type' | 'epoch'>)
-  /** No response: the operation may or may not have been executed. */
-  | { readonly kind: 'unknown'; readonly reason: string };
+  /** The operation may or may not have been executed. A refusal is routine, for example at the end of a view. */
+  | { readonly kind: 'unknown'; readonly reason: string; readonly isRefused?: true };
 
 export interface ClusterRpc {
   /** As coordinator of `view`, sends a command to one of its members. Never rejects. */

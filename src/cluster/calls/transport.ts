@@ -67,10 +67,9 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
         const { type: _type, epoch: _epoch, ...outcome } = reply;
         return { kind: 'done', ...outcome };
       }
-      return {
-        kind: 'unknown',
-        reason: reply.type === 'refused' ? reply.reason : `unexpected reply: ${reply.type}`,
-      };
+      return reply.type === 'refused'
+        ? { kind: 'unknown', reason: reply.reason, isRefused: true }
+        : { kind: 'unknown', reason: `unexpected reply: ${reply.type}` };
     },
     async fence(view, node, order, timeout) {
       const member = view.members.find((one) => one.id === node);

@@ -227,10 +227,9 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
       const performed = await deps.perform(order.node, id, operation);
       if (!current()) return undefined;
       if (performed.kind === 'done') return readOutcome(order, operation, performed);
-      log.warn(
-        { service: id, node: order.node, reason: performed.reason },
-        'no reply to a command; querying its outcome',
-      );
+      const fields = { service: id, node: order.node, reason: performed.reason };
+      if (performed.isRefused) log.info(fields, 'a command was refused; querying the service');
+      else log.warn(fields, 'no reply to a command; querying its outcome');
       operation = order.type === 'stop' ? 'stop' : 'probe';
       await pause(clock, RETRY_MS);
       if (!current()) return undefined;
