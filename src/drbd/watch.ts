@@ -26,8 +26,8 @@ export interface DrbdWatch {
   pace(name: string): ResyncPace | undefined;
   /** How often the local copy has become Outdated or Consistent. A stalled daemon sees only the events of such a state. */
   timesStale(name: string): number;
-  /** `changed` is called after each change of any resource, and when some may have been missed. */
-  listen(changed: () => void): Cancel;
+  /** `changed` is called after each change of the resource, and when some may have been missed. */
+  listen(name: string, changed: () => void): Cancel;
 }
 
 export interface DrbdWatchPorts {
@@ -64,7 +64,7 @@ export function createDrbdWatch(
   env: Readonly<Record<string, string>>,
   log: Log,
 ): DrbdWatch {
-  const listeners = new Set<() => void>();
+  const listeners = new Set<{ readonly name: string; readonly changed: () => void }>();
   const progress = new Map<string, Progress>();
   const timesStale = new Map<string, number>();
   let last: Query | undefined;
@@ -85,8 +85,9 @@ export function createDrbdWatch(
     if (!isFirst) return;
     clock.after(DEBOUNCE_MS, () => {
       for (const one of pending) invalidate(one);
+      const due = [...listeners].filter((one) => pending.has(undefined) || pending.has(one.name));
       pending.clear();
-      for (const listener of [...listeners]) listener();
+      for (const listener of due) listener.changed();
     });
   }
 
@@ -170,9 +171,10 @@ export function createDrbdWatch(
         standsStill: Math.floor((clock.now() - moved) / 1_000),
       };
     },
-    listen(changed) {
-      listeners.add(changed);
-      return () => void listeners.delete(changed);
+    listen(name, changed) {
+      const listener = { name, changed };
+      listeners.add(listener);
+      return () => void listeners.delete(listener);
     },
   };
 }

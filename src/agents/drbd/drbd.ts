@@ -151,7 +151,7 @@ export function createDrbdAgent(): Agent {
     start: invalidating((operation) => promote(operation, watch?.query)),
     stop: invalidating(demote),
     monitor,
-    watch: (operation, changed) => watching(operation).listen(changed),
+    watch: (operation, changed) => watching(operation).listen(resourceOf(operation), changed),
     share: invalidating(share),
     prerequisites: {
       restore: invalidating(restore),

@@ -66,7 +66,7 @@ test('a change is reported once to each listener, and all listeners share one qu
   await run(100);
   await updateAll();
   let reports = 0;
-  const leave = watch.listen(() => {
+  const leave = watch.listen('r0', () => {
     reports += 1;
   });
   for (let lines = 0; lines < 5; lines += 1) report();
@@ -77,6 +77,18 @@ test('a change is reported once to each listener, and all listeners share one qu
   report();
   await run(100);
   expect(reports).toBe(1);
+});
+
+test('an event wakes only the listeners of its resource, and the end of the events wakes all', async () => {
+  const { watch, run, report, die } = followed();
+  const woken: string[] = [];
+  for (const name of ['r0', 'r1']) watch.listen(name, () => woken.push(name));
+  report('change resource name:r1 role:Primary');
+  await run(100);
+  expect(woken).toEqual(['r1']);
+  die();
+  await run(100);
+  expect(woken).toEqual(['r1', 'r0', 'r1']);
 });
 
 test('a changed device is queried again, and the others are cached', async () => {
