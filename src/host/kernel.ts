@@ -135,21 +135,23 @@ function readBootId(file: string): string {
  * Whether an interface has carrier. For a bridge, only its uplink ports are considered, because a bridge has carrier as
  * long as any port does, and a guest's tap device always does.
  */
-export function readCarrier(name: string): boolean | undefined {
+function readCarrier(name: string): boolean | undefined {
   const own = readOwnCarrier(name);
-  const portsDirectory = `/sys/class/net/${name}/brif`;
-  if (own !== true || !existsSync(portsDirectory)) return own;
+  const uplinks = own === true ? uplinksOf(name) : [];
+  return uplinks.length === 0 ? own : uplinks.some((port) => readOwnCarrier(port) !== false);
+}
+
+/** Empty unless the interface is a bridge. */
+export function uplinksOf(name: string): readonly string[] {
   try {
-    const uplinks = readdirSync(portsDirectory).filter(
-      (port) => !existsSync(`/sys/class/net/${port}/tun_flags`),
-    );
-    return uplinks.length === 0 || uplinks.some((port) => readOwnCarrier(port) !== false);
+    const ports = readdirSync(`/sys/class/net/${name}/brif`);
+    return ports.filter((port) => !existsSync(`/sys/class/net/${port}/tun_flags`));
   } catch {
-    return own; // The bridge disappeared between the two reads.
+    return [];
   }
 }
 
-function readOwnCarrier(name: string): boolean | undefined {
+export function readOwnCarrier(name: string): boolean | undefined {
   try {
     return readFileSync(`/sys/class/net/${name}/carrier`, 'utf8').trim() === '1';
   } catch (error) {

@@ -1,7 +1,8 @@
-/** The real Notify. Uses systemd-notify, because Node has no built-in Unix datagram sockets (sd_notify(3)). */
+/** The real Notify (sd_notify(3)). If a message cannot be sent immediately, systemd-notify waits in place of this process. */
 import type { CommandOutcome, Commands, Log, Notify } from '#src/base/ports.ts';
 import { createQueue } from '#src/base/queue.ts';
 import { USUAL_PATH } from '#src/base/usual-path.ts';
+import { unixDatagrams } from './native-sockets.ts';
 
 export interface NotifyOptions {
   /** The daemon's own environment: NOTIFY_SOCKET, WATCHDOG_USEC, WATCHDOG_PID, PATH. */
@@ -27,7 +28,8 @@ export function createNotify(options: NotifyOptions): Notify {
   const socket = env['NOTIFY_SOCKET'];
   const enqueue = createQueue();
   // Without --no-block, the tool waits up to 5 s for systemd. With --pid, the message is attributed to the daemon.
-  let flags = options.lendsPid === false ? [] : ['--no-block', `--pid=${pid}`];
+  const flags = options.lendsPid === false ? [] : ['--no-block', `--pid=${pid}`];
+  let sendNow: ReturnType<typeof unixDatagrams> | undefined;
   let beating = false;
   let complained = false;
 
@@ -41,12 +43,9 @@ export function createNotify(options: NotifyOptions): Notify {
     });
   const send = async (assignments: readonly string[], tries: number): Promise<void> => {
     if (socket === undefined || socket === '') return;
+    sendNow ??= unixDatagrams(socket);
+    if (sendNow(assignments.join('\n'))) return;
     let outcome = await call(assignments);
-    if (outcome.kind === 'exited' && outcome.code !== 0 && outcome.stderr.includes('no-block')) {
-      // Before systemd 246, the tool neither waits nor supports the option.
-      flags = flags.filter((flag) => flag !== '--no-block');
-      outcome = await call(assignments);
-    }
     for (let left = tries - 1; left > 0 && outcome.kind === 'timed-out'; left -= 1) {
       outcome = await call(assignments);
     }

@@ -67,6 +67,15 @@ describe('the carrier', () => {
           require("node:child_process").execFileSync("ip", ["link", "set", "b0", state]);
           while (kernel.carrier("10.99.0.1") !== carrier) await require("node:timers/promises").setTimeout(10);
         }
+        // Without the events, these would take until the next complete reading.
+        for (const mtu of [1400, 1300, 1200, 1500]) {
+          require("node:child_process").execFileSync("ip", ["link", "set", "a0", "mtu", String(mtu)]);
+          while (kernel.mtu("10.99.0.1") !== mtu) await require("node:timers/promises").setTimeout(10);
+        }
+        for (const host of [2, 3, 4, 5]) {
+          require("node:child_process").execFileSync("ip", ["addr", "add", "10.99.0." + host + "/24", "dev", "a0"]);
+          while (kernel.interfaceOf("10.99.0." + host) !== "a0") await require("node:timers/promises").setTimeout(10);
+        }
         console.log(kernel.mtu("10.99.0.1"));
       })()'`;
     const mtu = execFileSync('unshare', ['--net', '--mount', 'sh', '-ec', script, process.execPath], {
@@ -74,6 +83,32 @@ describe('the carrier', () => {
       timeout: 60_000,
     });
     expect(mtu.trim()).toBe('1500');
+  });
+
+  it.runIf(canUnshare())('of a bridge is known to change with its uplink, without an event', () => {
+    const script = `
+      mount -t sysfs sysfs /sys
+      ip link add a0 type veth peer name b0
+      ip link add br0 up type bridge
+      ip link set a0 master br0 up
+      ip link set b0 up
+      ip addr add 10.99.0.1/24 dev br0
+      exec "$0" --input-type=module -e '
+        import { execFileSync } from "node:child_process";
+        import { readNetwork } from "#src/host/kernel.ts";
+        import { watchCarriers } from "#src/host/network-changes.ts";
+        while (readNetwork().states.get("br0")?.carrier !== true);
+        const hasChanged = watchCarriers(readNetwork());
+        const before = hasChanged();
+        execFileSync("ip", ["link", "set", "b0", "down"]);
+        console.log(before, hasChanged());
+      '`;
+    const seen = execFileSync('unshare', ['--net', '--mount', 'sh', '-ec', script, process.execPath], {
+      encoding: 'utf8',
+      timeout: 60_000,
+      env: { ...process.env, FORCE_COLOR: '0' },
+    });
+    expect(seen.trim()).toBe('false true');
   });
 
   it.runIf(canUnshare())('is lost when either end of the link goes down', () => {

@@ -1,9 +1,9 @@
 /** Notifications to systemd, with the real systemd-notify and a real Unix datagram socket. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Commands, Log, Notify } from '#src/base/ports.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createNotify } from '#src/host/notify.ts';
@@ -59,16 +59,8 @@ function messages(): readonly (readonly [string, number])[] {
 
 describe('systemd', () => {
   it('receives readiness, status and stopping in order, attributed to the daemon', async () => {
-    const real = createCommands();
-    let [running, most] = [0, 0];
-    const run: Commands['run'] = async (command, cancel) => {
-      running += 1;
-      most = Math.max(most, running);
-      const outcome = await real.run(command, cancel);
-      running -= 1;
-      return outcome;
-    };
-    const notify = open({ NOTIFY_SOCKET: socket }, { ...real, run });
+    const run = vi.fn();
+    const notify = open({ NOTIFY_SOCKET: socket }, { ...createCommands(), run });
     notify.ready();
     notify.status('2 nodes,\n5 services');
     notify.reloading();
@@ -81,8 +73,8 @@ describe('systemd', () => {
       'RELOADING=1\nMONOTONIC_USEC=n',
       'STOPPING=1',
     ]);
-    expect(most).toBe(1); // each waits for the one before
-    expect(messages().every(([, pid]) => pid === process.pid)).toBe(process.getuid?.() === 0);
+    expect(run).not.toHaveBeenCalled();
+    expect(messages().every(([, pid]) => pid === process.pid)).toBe(true);
   });
 
   it('receives watchdog notifications three times per period', async () => {
@@ -99,34 +91,33 @@ describe('systemd', () => {
   });
 
   it('is not notified if it is absent', async () => {
-    const real = createCommands();
-    let calls = 0;
-    const run: Commands['run'] = (command, cancel) => {
-      calls += 1;
-      return real.run(command, cancel);
-    };
-    const silent = open({}, { ...real, run });
+    const run = vi.fn();
+    const silent = open({}, { ...createCommands(), run });
     silent.ready();
     silent.watchdog();
-    const spoken = open({ NOTIFY_SOCKET: socket }, { ...real, run });
-    spoken.ready();
+    open({ NOTIFY_SOCKET: socket }).ready();
     await until('the other one was heard', () => messages().length === 1);
-    expect(calls).toBe(1);
+    expect(run).not.toHaveBeenCalled();
   });
 
-  it('receives readiness even if systemd-notify timed out the first time', async () => {
-    // On an overloaded host, systemd-notify was killed at its deadline, and systemd then stopped a ready daemon.
+  it('receives all messages in order after its queue was full, even if systemd-notify timed out once', async () => {
+    receiver.kill('SIGSTOP');
     const real = createCommands();
     let calls = 0;
     const run: Commands['run'] = (command, cancel) => {
       calls += 1;
       if (calls === 1) return Promise.resolve({ kind: 'timed-out', stdout: '', stderr: '' });
+      receiver.kill('SIGCONT');
       return real.run(command, cancel);
     };
     const before = warnings.length;
-    open({ NOTIFY_SOCKET: socket }, { ...real, run }).ready();
-    await until('one message', () => messages().length === 1);
-    expect(messages()[0]?.[0]).toBe('READY=1');
+    const notify = open({ NOTIFY_SOCKET: socket }, { ...real, run });
+    const count = Number(readFileSync('/proc/sys/net/unix/max_dgram_qlen', 'utf8')) + 5;
+    const texts = Array.from({ length: count }, (_, index) => String(index));
+    for (const text of texts) notify.status(text);
+    await until('all messages', () => messages().length === count);
+    expect(messages().map(([text]) => text)).toEqual(texts.map((text) => `STATUS=${text}`));
+    expect(calls).toBeGreaterThan(1);
     expect(warnings.length).toBe(before);
   });
 

@@ -1,31 +1,34 @@
-/** The worker thread that reads the network state. See network-watch.ts. */
+/** The worker thread that reads the network state when the kernel announces a change. See network-watch.ts. */
 import { parentPort, workerData } from 'node:worker_threads';
-import { type Network, readCarrier, readNetwork } from '#src/host/kernel.ts';
+import { type Network, readNetwork } from '#src/host/kernel.ts';
+import { networkEvents, watchCarriers } from '#src/host/network-changes.ts';
 import { keepHeapSmall } from './small-heap.ts';
 
-/** A lost carrier must be known before the peer is declared dead, because it decides the fence race. */
+/**
+ * A lost carrier must be known before the peer is declared dead, because it decides the fence race. The kernel can delay
+ * its event by a second, so the carriers are also read at this interval.
+ */
 const INTERVAL_MS = 250;
-/** Addresses, routes and MTUs are less urgent, and cost more to read. */
-const FULL_EVERY = 4;
 
+const hasEvents = networkEvents();
+const completeEvery = (hasEvents === undefined ? 1_000 : 30_000) / INTERVAL_MS;
 let rounds = 0;
 let last = workerData as Network;
+let hasCarrierChanged = (): boolean => true;
 setInterval(() => {
   rounds += 1;
-  const network = rounds % FULL_EVERY === 0 ? readNetwork(last) : withCurrentCarriers(last);
-  if (textOf(network) !== textOf(last)) parentPort?.postMessage(network);
+  if (!hasEvents?.() && !hasCarrierChanged() && rounds % completeEvery !== 0) return;
+  // This comes first, so that a change during the reading is found in the next round.
+  hasCarrierChanged = watchCarriers(last);
+  const network = readNetwork(last);
+  if (textOf(network) === textOf(last)) return;
+  parentPort?.postMessage(network);
   last = network;
+  // The interfaces may be others now.
+  hasCarrierChanged = () => true;
 }, INTERVAL_MS);
 keepHeapSmall();
 
 function textOf({ interfaceOf, routes, states }: Network): string {
   return JSON.stringify([[...interfaceOf], routes, [...states]]);
-}
-
-/** Updates only the carrier states of a snapshot. Blocks like {@link readNetwork}. */
-function withCurrentCarriers(network: Network): Network {
-  const states = [...network.states].map(
-    ([name, { mtu }]) => [name, { carrier: readCarrier(name), mtu }] as const,
-  );
-  return { ...network, states: new Map(states) };
 }
