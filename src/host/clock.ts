@@ -5,19 +5,22 @@ import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 const STEP_MS: Millis = 500;
 
-/** A clock that keeps the process running while a timer is armed. Time spent in suspend does not count. */
-export function createClock(): Clock {
+/**
+ * A clock that keeps the process running while a timer is armed. Time spent in suspend does not count. Periods that are
+ * multiples of `longStep` are shortened by STEP_MS each until they end together.
+ */
+export function createClock(longStep = STEP_MS): Clock {
   return {
     now: () => performance.now(),
     origin: Number(process.hrtime.bigint()) / 1e6 - performance.now(),
     wall: () => Date.now(),
     after,
-    aligned: createAlignedTimers(),
+    aligned: createAlignedTimers(longStep),
   };
 }
 
 /** Periods that are multiples of STEP_MS end at multiples of STEP_MS, where they share one timer. */
-function createAlignedTimers(): Clock['after'] {
+function createAlignedTimers(longStep: Millis): Clock['after'] {
   const steps = new Map<Millis, { readonly calls: Set<() => void>; readonly cancel: Cancel }>();
 
   function run(due: Millis): void {
@@ -28,7 +31,8 @@ function createAlignedTimers(): Clock['after'] {
   return (period, fn) => {
     if (period < STEP_MS || period % STEP_MS !== 0) return after(period, fn);
     const now = performance.now();
-    const due = now - (now % STEP_MS) + period;
+    const end = now - (now % STEP_MS) + period;
+    const due = period % longStep === 0 && end % longStep !== 0 ? end - STEP_MS : end;
     const step = steps.get(due) ?? { calls: new Set(), cancel: after(due - now, () => run(due)) };
     const call = (): void => fn();
     steps.set(due, step);

@@ -1,5 +1,5 @@
 /** The clock that times every decision in the daemon. */
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { afterPeriod } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
 
@@ -54,6 +54,25 @@ describe('the real clock', () => {
     vi.restoreAllMocks();
     await second;
     expect(calls).toEqual(['first']);
+  });
+
+  it('moves long periods to a common end, and shortens none by more than a second', () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const coarse = createClock(5_000);
+    const ends = [1_200, 2_700].map((delay) => {
+      const times: number[] = [];
+      function round() {
+        times.push(coarse.now());
+        afterPeriod(coarse, 5_000, round);
+      }
+      coarse.after(delay, round);
+      return times;
+    });
+    vi.advanceTimersByTime(60_000);
+    const periods = ends.flatMap((times) => times.slice(1).map((time, index) => time - Number(times[index])));
+    expect(periods.filter((period) => period < 4_000 || period > 5_001)).toEqual([]);
+    expect(new Set(ends.map((times) => times.at(-1))).size).toBe(1);
   });
 
   it('treats a negative delay as zero', async () => {

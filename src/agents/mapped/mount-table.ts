@@ -14,9 +14,14 @@ export interface Mount {
   readonly options: readonly string[];
 }
 
+/** The checks of each guest read the table, and it rarely changes. */
+let last: { readonly text: string; readonly mounts: readonly Mount[] } = { text: '', mounts: [] };
+
 /** All mounts, in the order in which they were made. Rejects with HostError. */
 export async function readMounts(files: Pick<Files, 'read'>): Promise<readonly Mount[]> {
-  return parseMounts((await readText(files, '/proc/self/mountinfo')) ?? '');
+  const text = (await readText(files, '/proc/self/mountinfo')) ?? '';
+  if (text !== last.text) last = { text, mounts: parseMounts(text) };
+  return last.mounts;
 }
 
 export function parseMounts(text: string): readonly Mount[] {

@@ -1,5 +1,5 @@
 /** Observes what decides whether QEMU can open a path, with the same few processes for any number of guests. */
-import { mountOf, readMounts } from '#src/agents/mapped/mount-table.ts';
+import { type Mount, mountOf, readMounts } from '#src/agents/mapped/mount-table.ts';
 import type { Files } from '#src/base/ports.ts';
 import type { HostPorts } from '#src/preflight/guests/disk-check.ts';
 import { inspectPaths } from '#src/preflight/paths.ts';
@@ -27,13 +27,18 @@ export async function pathStates(ports: HostPorts, paths: readonly string[]): Pr
   );
 }
 
-/** Returns a lookup for the type and the mount point of a path's file system. It reads only /proc. Never rejects. */
+const lookups = new WeakMap<readonly Mount[], (path: string) => string>();
+
+/**
+ * Returns a lookup for the type and the mount point of a path's file system, which is the same function until the mounts
+ * change. It reads only /proc. Never rejects.
+ */
 export async function mountsOf(files: Pick<Files, 'read'>): Promise<(path: string) => string> {
   const mounts = await readMounts(files).catch(() => []);
-  return (path) => {
+  return lookups.getOrInsert(mounts, (path) => {
     const mount = mountOf(mounts, path);
     return mount === undefined ? '' : `${mount.type} ${mount.path}`;
-  };
+  });
 }
 
 /** QEMU does not open the kernel's, libvirt's and the distribution's files as disks. */

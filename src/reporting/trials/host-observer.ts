@@ -40,6 +40,8 @@ const DEVICES = ['/dev/kvm', '/dev/net/tun'];
 export function createHostObserver(ports: ReportingHost['ports']): HostObserver {
   const { clock, files } = ports;
   let shared = { until: 0, asked: new Set<string>(), seen: new Map<string, string>(), mounts: '' };
+  /** The lookup with which `shared.mounts` was last compared. */
+  let compared: unknown;
   let stamps = { until: 0, byPath: new Map<string, Promise<string>>() };
   const helpers = new Map<string, string>();
   let helperExits = 0;
@@ -60,7 +62,9 @@ export function createHostObserver(ports: ReportingHost['ports']): HostObserver 
     async paths(paths, others) {
       const isCurrent = clock.now() < shared.until && paths.every((path) => shared.asked.has(path));
       let mountAt = await mountsOf(files);
-      if (!isCurrent || [...shared.asked].map(mountAt).join() !== shared.mounts) {
+      const hasNewMounts = mountAt !== compared && [...shared.asked].map(mountAt).join() !== shared.mounts;
+      compared = mountAt;
+      if (!isCurrent || hasNewMounts) {
         const asked = new Set([...paths, ...others()]);
         const mounts = [...asked].map(mountAt).join();
         const seen = await pathStates(ports, [...asked]);
