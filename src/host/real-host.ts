@@ -19,7 +19,6 @@ import type { Spawn } from '#src/host/spawn.ts';
 import { createKeeper } from '#src/host/watchdog/keeper-process.ts';
 import { createResetTimer } from '#src/host/watchdog/reset-timer.ts';
 import { createWatchdogs } from '#src/host/watchdog/watchdog.ts';
-import { createWebhooks } from '#src/host/webhooks.ts';
 
 export interface HostOptions extends KernelOptions {
   readonly logLevel: LogLevel;
@@ -51,7 +50,6 @@ export function createHost(options: HostOptions): Host {
     log,
     kernel: createKernel(options),
     https: createHttps(files),
-    webhooks: createWebhooks(),
     lockManager: createLockManager(commands),
     watchdogs: {
       ...createWatchdogs(commands, options.watchdog, resident),

@@ -1,5 +1,5 @@
 /**
- * Measures heartbeat latency and jitter on each link, and recommends a warntime and deadtime.
+ * Measures heartbeat latency and jitter on each link.
  *
  * An echo gives the round-trip time after subtracting the time that the peer held it. The interval since the previous
  * heartbeat gives the jitter.
@@ -58,37 +58,4 @@ export function createTimings(keepalive: Millis, deadtime: Millis): Timings {
 
 function newLink(peer: NodeId, link: number) {
   return { peer, link, roundTrip: createHistogram(), late: createHistogram() };
-}
-
-export interface TimingProposal {
-  readonly warntime: Millis;
-  readonly deadtime: Millis;
-}
-
-/** The minimum number of heartbeats for a meaningful measurement. */
-const MIN_SAMPLES = 100;
-const SHORTEST_DEADTIME = 100;
-
-/**
- * Recommends a warntime of twice the longest gap seen in normal operation, so that warnings are meaningful, and a
- * deadtime of twice the warntime but at least three keepalives. `longestPause` is this node's longest event loop stall.
- * It is included so that a similar stall does not get the node declared dead. Returns undefined until there are enough
- * samples.
- */
-export function proposeTiming(
-  links: readonly LinkTiming[],
-  keepalive: Millis,
-  longestPause: Millis,
-): TimingProposal | undefined {
-  const measured = links.filter(({ late }) => late.count >= MIN_SAMPLES);
-  if (measured.length === 0) return undefined;
-  const gap = keepalive + Math.max(longestPause, ...measured.map(({ late }) => late.max));
-  const warntime = roundUp(2 * gap);
-  return { warntime, deadtime: Math.max(SHORTEST_DEADTIME, roundUp(Math.max(2 * warntime, 3 * keepalive))) };
-}
-
-/** Rounds up to two significant digits, so 1234 becomes 1300. */
-function roundUp(ms: Millis): Millis {
-  const step = 10 ** Math.max(0, Math.floor(Math.log10(Math.max(ms, 1))) - 1);
-  return Math.ceil(ms / step) * step;
 }

@@ -2,7 +2,7 @@
 import type { HostFacts, NeededPort } from '#src/api/types/host-facts.ts';
 import type { GatherReport } from '#src/api/types/report.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import type { Drbd, Host, Log, Taps } from '#src/base/ports.ts';
+import type { Drbd, Host, Log, Taps, Webhooks } from '#src/base/ports.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { HostCheck } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -20,7 +20,7 @@ import type { ClusterKeys } from '#src/wire/keys.ts';
 /** The parts' own access to the host. A simulated host lacks most of the optional entries. */
 export interface ReportingHost {
   readonly ports: Pick<Host, 'clock' | 'random' | 'commands' | 'files'> &
-    Partial<Pick<Host, 'webhooks' | 'probes'>>;
+    Partial<Pick<Host, 'probes'>> & { readonly webhooks?: Webhooks };
   readonly log: Log;
   readonly agents: AgentRegistry;
   readonly runDirectory: string;

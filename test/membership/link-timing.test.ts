@@ -2,7 +2,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { createHistogram } from '#src/membership/histogram.ts';
-import { createTimings, proposeTiming } from '#src/membership/link-timing.ts';
+import { createTimings } from '#src/membership/link-timing.ts';
+import { proposeTiming } from '#src/reporting/status/timing.ts';
 
 const KEEPALIVE = 1_000;
 

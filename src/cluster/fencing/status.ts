@@ -15,14 +15,8 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import { heardAs } from '#src/membership/peer-machine.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { NO_TURN } from './messages.ts';
-import {
-  manualConfirmation,
-  type Observation,
-  observationsOf,
-  repairOwnLinks,
-  signOfLife,
-  signOfPower,
-} from './signs-of-life.ts';
+import { observationsOf, repairOwnLinks } from './observations.ts';
+import { manualConfirmation, type Observation, signOfLife, signOfPower } from './signs-of-life.ts';
 
 export interface FenceStatusInput extends Observation {
   readonly config: ClusterConfig;

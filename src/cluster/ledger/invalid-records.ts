@@ -1,13 +1,11 @@
 /**
- * Lists the validated kinds of records, reports invalid records, and defines how each one is repaired. What an invalid record
+ * Lists the validated kinds of records, and defines how an invalid one is repaired. What an invalid record
  * means until then is stated at its kind.
  */
-import { condition } from '#src/conditions/catalog.ts';
-import type { Condition } from '#src/conditions/types.ts';
 import { NODE_RECORD, nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, LedgerRecord, Member, NodeId } from '#src/membership/types.ts';
 import { SERVICE_RECORD } from '#src/resources/rules/stored-entry.ts';
-import type { Reading, RecordKind } from '#src/wire/record-kind.ts';
+import type { RecordKind } from '#src/wire/record-kind.ts';
 import { CONFIG_RECORD } from './config-record.ts';
 import { DIRECTIVE_RECORD } from './directive-records.ts';
 import { COUNTS_RECORD } from './directive-versions.ts';
@@ -88,7 +86,7 @@ const KINDS: ReadonlyMap<string, Handling> = new Map(
   }),
 );
 
-function handlingOf(key: string): Handling | undefined {
+export function handlingOf(key: string): Handling | undefined {
   const colon = key.indexOf(':');
   return KINDS.get(colon < 0 ? key : key.slice(0, colon));
 }
@@ -107,14 +105,6 @@ function repairFence({ key, value }: LedgerRecord, { ledger, members, configured
   return fenced === undefined || current === undefined || current === fenced ? value : fence;
 }
 
-/** Returns undefined if records of that kind are not validated here. */
-export function inspectRecord({
-  key,
-  value,
-}: Pick<LedgerRecord, 'key' | 'value'>): Reading<unknown> | undefined {
-  return handlingOf(key)?.kind.inspect(value);
-}
-
 /** A repaired record keeps its stamp, so that it cannot override a later record of an absent node. */
 export function withRepairs(view: NewView): Ledger {
   let repaired: Map<string, LedgerRecord> | undefined;
@@ -127,16 +117,4 @@ export function withRepairs(view: NewView): Ledger {
     else repaired.set(record.key, { ...record, value });
   }
   return repaired ?? view.ledger;
-}
-
-/** The warnings contain no values, because a record may be of any size. */
-export function invalidRecordWarnings(ledger: Ledger): readonly Condition[] {
-  const warnings: Condition[] = [];
-  for (const { key, value } of ledger.values()) {
-    const handling = handlingOf(key);
-    const field = handling?.kind.inspect(value)?.invalid;
-    if (handling !== undefined && field !== undefined)
-      warnings.push(condition('ledger.record-invalid', { key, field, repair: handling.remedy }));
-  }
-  return warnings;
 }

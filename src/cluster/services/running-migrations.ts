@@ -5,14 +5,11 @@
 import type { MigrationProgressStatus } from '#src/api/types/shared-status.ts';
 import type { Clock, Millis } from '#src/base/ports.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { condition } from '#src/conditions/catalog.ts';
-import type { Condition } from '#src/conditions/types.ts';
 import { migrationAddresses } from '#src/config/addresses/migration.ts';
 import type { MigrationProgress, MigrationTarget } from '#src/config/agent.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { Ledger } from '#src/membership/types.ts';
-import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
 export interface RunningMigrationsDeps {
   /** Sends a report to all other members. */
@@ -56,30 +53,6 @@ export function createRunningMigrations({ spread, clock }: RunningMigrationsDeps
       return new Map([...known].flatMap(([id, { report, at }]) => (at < since(id) ? [] : [[id, report]])));
     },
   };
-}
-
-/** The wait that status shows for a migrating service, if it is migrating. */
-export function migrationWait(
-  id: string,
-  { state, owner, migration, since }: ServiceEntry,
-  progress: MigrationProgressStatus | undefined,
-  nodeName: (id: number) => string,
-  isLost: (id: number) => boolean,
-): Condition | undefined {
-  if (state !== 'migrating' || migration === undefined) return undefined;
-  const { percent = null, words: detail = '' } = progress ?? {};
-  const details = [percent === null ? '' : `${Math.floor(percent)} %`, detail].filter((part) => part !== '');
-  const absent = [owner, migration.to].find(isLost);
-  return condition('migration.running', {
-    service: id,
-    from: nodeName(owner),
-    to: nodeName(migration.to),
-    progress: details.join(', '),
-    isCanceled: migration.canceled !== undefined,
-    ...(absent !== undefined && { absent: nodeName(absent) }),
-    since,
-    until: progress?.until ?? null,
-  });
 }
 
 /** Describes a migration target for the agents. Undefined if the node is not in cluster.xml. */

@@ -12,7 +12,6 @@ import { unstoredWarnings } from '#src/cluster/health/unstored.ts';
 import { isRebootPending, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { whyCannotStart } from '#src/cluster/ledger/fitness-records.ts';
 import { healthRecord, UNFENCE_CHECK } from '#src/cluster/ledger/health-records.ts';
-import { invalidRecordWarnings } from '#src/cluster/ledger/invalid-records.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { powerOnOf, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { shutdownOf } from '#src/cluster/ledger/shutdown-record.ts';
@@ -29,7 +28,6 @@ import {
   yieldedIn,
 } from '#src/cluster/reporter/summary.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
-import { migrationWait } from '#src/cluster/services/running-migrations.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { hasCode, textFields } from '#src/conditions/catalog.ts';
 import { condition } from '#src/conditions/full-catalog.ts';
@@ -49,6 +47,7 @@ import { directiveWaits, restrictionWarnings } from './directives.ts';
 import { type DrainEstimateInput, drainEstimate } from './drain-estimate.ts';
 import { deviceWarnings, nodeFencing, type OwnDevices } from './fencing.ts';
 import { restartsField } from './flapping.ts';
+import { invalidRecordWarnings } from './invalid-records.ts';
 import {
   drillField,
   finishingDrillField,
@@ -57,7 +56,7 @@ import {
 } from './planned-reboots.ts';
 import { relayed } from './relayed-warning.ts';
 import { displacedField, returnWaits } from './returns.ts';
-import { type ServiceWaitsInput, serviceWaits } from './service-waits.ts';
+import { migrationWait, type ServiceWaitsInput, serviceWaits } from './service-waits.ts';
 import { serviceWhy } from './service-why.ts';
 import { type StartUpInput, startUpWaits } from './start-up.ts';
 import { trialsField } from './trials.ts';

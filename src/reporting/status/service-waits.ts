@@ -1,4 +1,5 @@
-/** The waits of services: for a node that can run them, or for other services to stop first. */
+/** The waits of services: for a node that can run them, for other services to stop first, or for a migration. */
+import type { MigrationProgressStatus } from '#src/api/types/shared-status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { cleanUp, needsCleanup } from '#src/cluster/services/clean-up.ts';
 import type { NextTry } from '#src/cluster/services/placer.ts';
@@ -259,5 +260,29 @@ export function frozenYielders(
     const { frozen, owner = 0 } = entry(one.id) ?? {};
     if (frozen !== true || !nodes.includes(owner) || !isAllowedOn(service, config, owner)) return [];
     return withInherited(config.services, one).yieldsTo.includes(service.id) ? one.id : [];
+  });
+}
+
+/** The wait that status shows for a migrating service, if it is migrating. */
+export function migrationWait(
+  id: string,
+  { state, owner, migration, since }: ServiceEntry,
+  progress: MigrationProgressStatus | undefined,
+  nodeName: (id: number) => string,
+  isLost: (id: number) => boolean,
+): Condition | undefined {
+  if (state !== 'migrating' || migration === undefined) return undefined;
+  const { percent = null, words: detail = '' } = progress ?? {};
+  const details = [percent === null ? '' : `${Math.floor(percent)} %`, detail].filter((part) => part !== '');
+  const absent = [owner, migration.to].find(isLost);
+  return condition('migration.running', {
+    service: id,
+    from: nodeName(owner),
+    to: nodeName(migration.to),
+    progress: details.join(', '),
+    isCanceled: migration.canceled !== undefined,
+    ...(absent !== undefined && { absent: nodeName(absent) }),
+    since,
+    until: progress?.until ?? null,
   });
 }

@@ -1,11 +1,10 @@
 /** Why a node has no view yet: the nodes that it is waiting for, and how the wait ends. */
 import type { Millis } from '#src/base/ports.ts';
 import { fencesBetween, loopLimit } from '#src/cluster/fencing/fence-loop.ts';
+import { observationsOf, repairOwnLinks } from '#src/cluster/fencing/observations.ts';
 import {
   manualConfirmation,
   type Observation,
-  observationsOf,
-  repairOwnLinks,
   signOfLife,
   signOfPower,
 } from '#src/cluster/fencing/signs-of-life.ts';

@@ -1,13 +1,8 @@
 /** The last fence of a node for `picket why`: the observations, the actions, the progress and the remedies. */
 
 import type { Why } from '#src/api/types/status.ts';
-import {
-  type Observation,
-  observationsOf,
-  repairOwnLinks,
-  signOfLife,
-  signOfPower,
-} from '#src/cluster/fencing/signs-of-life.ts';
+import { observationsOf, repairOwnLinks } from '#src/cluster/fencing/observations.ts';
+import { type Observation, signOfLife, signOfPower } from '#src/cluster/fencing/signs-of-life.ts';
 import { correctDevice, manualSteps } from '#src/cluster/fencing/status.ts';
 import {
   type FenceRecord,

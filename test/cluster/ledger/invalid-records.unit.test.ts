@@ -8,7 +8,7 @@ import { whyDisksOutdated } from '#src/cluster/guests/start-check.ts';
 import { configRecord, withHighestConfig } from '#src/cluster/ledger/config-record.ts';
 import { directive } from '#src/cluster/ledger/directive-records.ts';
 import { copyRecordOf } from '#src/cluster/ledger/drbd-records.ts';
-import { inspectRecord, invalidRecordWarnings, withRepairs } from '#src/cluster/ledger/invalid-records.ts';
+import { handlingOf, withRepairs } from '#src/cluster/ledger/invalid-records.ts';
 import { mergeWithDirectives } from '#src/cluster/ledger/merge-directives.ts';
 import { rollingReboot } from '#src/cluster/ledger/planned-reboot-records.ts';
 import { rebootNow } from '#src/cluster/ledger/reboot-records.ts';
@@ -26,8 +26,12 @@ import { toLedger } from '#src/membership/ledger.ts';
 import { decode } from '#src/membership/ledger-store.ts';
 import { findLost } from '#src/membership/lost.ts';
 import type { Ledger } from '#src/membership/types.ts';
+import { invalidRecordWarnings } from '#src/reporting/status/invalid-records.ts';
 import { UNTOUCHED, wantsStart } from '#src/resources/rules/service-record.ts';
 import { withRecordCheck } from '#test/simulator/rules/record-invariants.ts';
+
+const inspectRecord = ({ key, value }: { key: string; value: unknown }) =>
+  handlingOf(key)?.kind.inspect(value);
 
 const SELF = { id: 1, incarnation: { boot: 'a', count: 1 } };
 const PEER = { id: 2, incarnation: { boot: 'b', count: 1 } };
