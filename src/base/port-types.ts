@@ -248,6 +248,11 @@ export interface Files {
   makeDirectory(path: string, mode?: number): Promise<void>;
   stat(path: string): Promise<FileStat | undefined>;
   /**
+   * Resolves the path of a block device, and returns its number. Undefined for any other path, and for one that leads
+   * through storage that can hang. Never rejects.
+   */
+  device?(path: string): Promise<{ readonly resolved: string; readonly number: number } | undefined>;
+  /**
    * Reports the names that change in a directory, which must be in memory. The watch ends with `ended` if the directory
    * is missing or removed.
    */
@@ -444,7 +449,6 @@ export interface Host {
   readonly localBmc: LocalBmc;
   readonly lockManager: LockManager;
   readonly notify: Notify;
-  readonly webhooks: Webhooks;
   readonly https: Https;
 }
 

@@ -13,9 +13,22 @@ import {
   type Stats,
   watch,
 } from 'node:fs';
-import { link, mkdir, open, readdir, rename, stat, unlink, writeFile } from 'node:fs/promises';
-import { basename, dirname } from 'node:path';
+import {
+  link,
+  lstat,
+  mkdir,
+  open,
+  readdir,
+  readlink,
+  realpath,
+  rename,
+  stat,
+  unlink,
+  writeFile,
+} from 'node:fs/promises';
+import { basename, dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { isOwnStorage } from '#src/base/own-storage.ts';
 import { type FileStat, type Files, HostError } from '#src/base/ports.ts';
 import { createKeyedQueue } from '#src/base/queue.ts';
 import { errorCode, hostError } from '#src/host/host-error.ts';
@@ -52,6 +65,7 @@ export function createFiles(): Files {
         await mkdir(path, { recursive: true, mode: mode ?? 0o755 });
       }, `create the directory ${path}`),
     stat: (path) => ignoringAbsent(stat(path).then(asFileStat), `stat ${path}`),
+    device: (path) => findDevice(path).catch(() => undefined),
     watch(directory, changed, ended) {
       try {
         const watcher = watch(directory, { persistent: false });
@@ -68,6 +82,19 @@ export function createFiles(): Files {
       }
     },
   };
+}
+
+const MAX_LINKS = 8;
+
+/** Follows one link at a time, and rejects at anything that is neither a link nor a block device. */
+async function findDevice(path: string): ReturnType<NonNullable<Files['device']>> {
+  for (let links = 0, next = path; links < MAX_LINKS && isOwnStorage(resolve(next)); links += 1) {
+    const found = await lstat(next);
+    if (found.isBlockDevice()) return { resolved: await realpath(next), number: found.rdev };
+    const target = await readlink(next);
+    next = target.startsWith('/') ? target : `${dirname(next)}/${target}`;
+  }
+  return undefined;
 }
 
 async function attempt<T>(work: () => Promise<T>, action: string): Promise<T> {

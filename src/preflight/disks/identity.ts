@@ -3,14 +3,14 @@ import { type Mount, mountOf, readMounts } from '#src/agents/mapped/mount-table.
 import { isOwnStorage } from '#src/base/own-storage.ts';
 import type { Clock, Commands, Files, Millis } from '#src/base/ports.ts';
 import { SHARED as SHARED_MOUNTS } from '#src/libvirt/image-locks.ts';
-import { runScript } from '#src/libvirt/shell.ts';
 import { blockIdentifier, type DiskIdentity, networkKeys } from './block-identity.ts';
 import { type Fingerprint, ROOT } from './fingerprint.ts';
+import { deviceName, examinePaths, type PathFacts } from './path-facts.ts';
 
 export interface IdentityDeps {
   readonly clock: Pick<Clock, 'now'>;
   readonly commands: Pick<Commands, 'run'>;
-  readonly files: Pick<Files, 'read' | 'list'>;
+  readonly files: Pick<Files, 'read' | 'list' | 'device'>;
   /** Distinguishes this host's local files from those of other hosts. */
   readonly nodeName: string;
   /** Returns the path of a libvirt storage volume, if libvirt reports it. Never rejects. */
@@ -32,10 +32,6 @@ export interface DiskIdentities {
   absenceOf(source: string, since: Millis): Pick<Result, 'resolved' | 'export'> | undefined;
 }
 
-const SCRIPT = `realpath -m -- "$@" || exit
-stat -L -c 'file|%F|%d:%i|%t:%T|%n' -- "$@" / /var 2>/dev/null
-stat -f -c 'system|%T|%i|%n' -- "$@" 2>/dev/null
-exit 0`;
 /** File systems that only one host mounts at a time, as stat names them. */
 const LOCAL = ['ext2/ext3', 'xfs', 'btrfs', 'zfs', 'f2fs', 'tmpfs'];
 const SHARED = ['nfs', 'cifs', 'smb2', 'ceph', 'gfs/gfs2', 'ocfs2'];
@@ -77,30 +73,22 @@ export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
 
   async function examineBatch(paths: readonly string[], timeout: Millis): Promise<Error | undefined> {
     const at = clock.now();
-    const output = await runScript(deps.commands, { script: SCRIPT, args: paths, timeout });
-    if (output instanceof Error) return output;
-    const real = output.split('\n');
-    const byPath = (line: RegExp) => new Map([...output.matchAll(line)].map((row) => [row.at(-1), row]));
-    const stats = byPath(/^file\|(.*?)\|(.*?)\|(.*?)\|(.*)$/gm);
-    const systems = byPath(/^system\|(.*?)\|(.*?)\|(.*)$/gm);
-    const hostInodes = ['/', '/var'].map((path) => stats.get(path)?.[2] ?? '');
+    const facts = await examinePaths(deps, paths, timeout);
+    if (facts instanceof Error) return facts;
     const identifyBlock = blockIdentifier(deps.files);
-    const hasFiles = paths.some((path, index) => !(real[index] ?? path).startsWith('/dev/'));
+    const hasFiles = facts.values().some(({ resolved }) => !resolved.startsWith('/dev/'));
     const mounts = hasFiles ? await readMounts(deps.files).catch(() => []) : [];
-    for (const [index, path] of paths.entries()) {
-      const [, kind = '', inode = '', hex = ''] = stats.get(path) ?? [];
-      const device = hex.replace(/\w+/g, (digits) => String(Number.parseInt(digits, 16)));
+    for (const [path, found] of facts) {
+      const { resolved, kind = '', inode = '', device = '', type = '' } = found;
       const block = kind.startsWith('block') ? await identifyBlock(device) : undefined;
-      const [, type = '', id = ''] = systems.get(path) ?? [];
       const inodes = [
         `inode ${inode}`,
         ...(LOCAL.includes(type) ? [`id ${deps.nodeName} inode ${inode}`] : []),
       ];
       const own = block?.keys ?? (kind.startsWith('regular') ? inodes : []);
-      const resolved = real[index] ?? path;
       const exported = exportOf(mounts, resolved);
       const fingerprint = /^(?:regular|directory)/.test(kind)
-        ? await fileFingerprint({ type, id, inode }, exported, hostInodes, identifyBlock)
+        ? await fileFingerprint(found, exported, identifyBlock)
         : { ids: block?.ids ?? {} };
       const keys = [
         nameKey(resolved),
@@ -215,22 +203,18 @@ function exportOf(mounts: readonly Mount[], path: string): string | undefined {
   return [source.replace(/\/$/, ''), ...names].join('/') + (source.includes(address) ? '' : ` (${address})`);
 }
 
-/** `type` and `id` are those of the file system. An inode has the form `DEVICE:NUMBER`. */
 async function fileFingerprint(
-  { type, id, inode }: Readonly<Record<'type' | 'id' | 'inode', string>>,
+  { type = '', id = '', inode = '', isOnSystemDisk }: PathFacts,
   exported: string | undefined,
-  hostInodes: readonly string[],
   identifyBlock: ReturnType<typeof blockIdentifier>,
 ): Promise<Fingerprint> {
   const [device = '', number = ''] = inode.split(':');
-  // See makedev(3) for this encoding.
-  const code = Number(device);
-  const { ids } = await identifyBlock(`${(code >>> 8) & 0xfff}:${(code & 0xff) | ((code >>> 12) & 0xfff00)}`);
+  const { ids } = await identifyBlock(deviceName(Number(device)));
   if (exported !== undefined) return { ids, fileSystem: 'shared', inode: number, export: exported };
   if (SHARED.includes(type)) return { ids, fileSystem: 'shared', inode: number };
   if (!LOCAL.includes(type)) return { ids, inode: number };
   // The ID of XFS depends on the device number, so only that of a file system which never changes hosts is evidence.
-  const root = hostInodes.some((one) => one.startsWith(`${device}:`)) && { [ROOT]: id };
+  const root = isOnSystemDisk === true && { [ROOT]: id };
   if (!root && Object.keys(ids).length === 0) return { ids, inode: number };
   return { ids: { ...ids, ...root }, fileSystem: 'local', inode: number };
 }
