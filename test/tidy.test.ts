@@ -60,6 +60,7 @@ const MAY_USE: Readonly<Record<string, readonly string[]>> = {
   // A backup streams whole disks through local files, sockets and programs.
   'admin/backup/': ['*'],
   'api/': ['node:http', 'node:stream'],
+  'base/checksum.ts': ['node:crypto'],
   'wire/messages.ts': ['node:fs'],
   'wire/': ['node:crypto'],
   'fencing/drivers/ipmi/lan/': ['node:crypto'],

@@ -1,5 +1,6 @@
 /** The nodes of bench:reporting. They use real sockets on loopback, but run no programs, and their guests exist only in memory. */
 import { createRegistry } from '#src/agents/registry.ts';
+import { checksum } from '#src/base/checksum.ts';
 import type { Commands } from '#src/base/ports.ts';
 import { createConfigStore } from '#src/cluster/base/config-store.ts';
 import { createEventLog, type EventLog } from '#src/cluster/base/event-log.ts';
@@ -18,7 +19,6 @@ import { createRandom } from '#src/host/random.ts';
 import { createSessions } from '#src/host/sessions.ts';
 import { createDurableDirectory } from '#src/membership/durable-directory.ts';
 import { createLedgerStore } from '#src/membership/ledger-store.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import { deriveKeys } from '#src/wire/keys.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { clusterConfig } from '#test/simulator/cluster-config.ts';

@@ -2,6 +2,7 @@
 import { createDrbdAgent } from '#src/agents/drbd/drbd.ts';
 import { createRegistry } from '#src/agents/registry.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
+import { checksum } from '#src/base/checksum.ts';
 import type {
   Commands,
   Files,
@@ -38,7 +39,6 @@ import { toLedger } from '#src/membership/ledger.ts';
 import type { LedgerStore } from '#src/membership/ledger-store.ts';
 import { createLedgerStore, type DurableState } from '#src/membership/ledger-store.ts';
 import type { Incarnation } from '#src/membership/types.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { VERSION } from '#src/wire/version.ts';
 import type { ReadTimer } from './bmc-timer.ts';

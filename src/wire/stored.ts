@@ -4,7 +4,7 @@
  *
  * A file in a newer format is not treated as damaged, because continuing without it would lose its contents.
  */
-import { checksum } from './checksum.ts';
+import { checksum } from '#src/base/checksum.ts';
 import { VERSION } from './version.ts';
 
 export type Stored =

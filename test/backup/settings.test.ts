@@ -9,10 +9,10 @@ import { storedSchedule } from '#src/admin/backup/stored-schedule.ts';
 import { good } from '#src/admin/setup/cluster-files.ts';
 import type { Node } from '#src/admin/storage/node.ts';
 import { differingNodes } from '#src/apps/cli/backup/schedule-migration.ts';
+import { checksum } from '#src/base/checksum.ts';
 import { parseVariables } from '#src/base/environment-file.ts';
 import { createConfigStore } from '#src/cluster/base/config-store.ts';
 import { createFiles } from '#src/host/files.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { scratchDirectory } from './fixtures.ts';
 

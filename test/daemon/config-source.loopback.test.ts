@@ -3,9 +3,9 @@ import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { readConfig } from '#src/apps/cli/shared/given-file.ts';
 import { openConfiguration } from '#src/apps/daemon/config-source.ts';
+import { checksum } from '#src/base/checksum.ts';
 import { createFiles } from '#src/host/files.ts';
 import { NOTHING_KNOWN } from '#src/membership/ledger-store.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import { makeFixture } from '#test/agents/fixture.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 

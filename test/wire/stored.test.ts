@@ -1,8 +1,8 @@
 /** Files from other versions or bad disks are read correctly or reported as damaged, without an exception. */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { checksum } from '#src/base/checksum.ts';
 import { asHistory, historyText } from '#src/cluster/base/config-history.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import { readStored, writeStored } from '#src/wire/stored.ts';
 import { VERSION } from '#src/wire/version.ts';
 

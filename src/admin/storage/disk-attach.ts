@@ -2,9 +2,10 @@
  * `picket disk attach` and `picket disk create --attach`. The service gets the disk first, then the stored definition, and
  * the running guest last. The guest can therefore fail over after any step.
  */
+
+import { checksum } from '#src/base/checksum.ts';
 import { errorMessage } from '#src/base/ports.ts';
 import { find, readTree, renderTree } from '#src/base/xml/tree.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import { withAbsentNodes } from './absent-nodes.ts';
 import { type Disk, isIncomplete, RESERVED } from './designs/design.ts';
 import { existingDisk, hasSize, newDisk, type PlannedDisk } from './disk-create.ts';

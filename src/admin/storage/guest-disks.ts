@@ -1,6 +1,6 @@
 /** Plans the disks of a new guest. Each new disk has a tag that reserves it for a repetition of the same command. */
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
-import { checksum } from '#src/wire/checksum.ts';
+import { checksum } from '#src/base/checksum.ts';
 import {
   type DiskHandle,
   hasTag,

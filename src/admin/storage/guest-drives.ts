@@ -1,6 +1,7 @@
 /** The `<disk>` elements of a guest's definition. */
+
+import { checksum } from '#src/base/checksum.ts';
 import { escaped } from '#src/base/xml/attributes.ts';
-import { checksum } from '#src/wire/checksum.ts';
 
 export interface Target {
   readonly dev: string;

@@ -1,6 +1,7 @@
 /** Describes the nodes as they will be once the DRBD files name the new node, so that an ordinary rebuild can be planned. */
+
+import { checksum } from '#src/base/checksum.ts';
 import type { DrbdDefinition } from '#src/drbd/definitions.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import type { SurveyedNode } from './designs/design.ts';
 import { countOf, replaced, withNodeIds } from './designs/drbd-addresses.ts';
 import { addressOn, hostnameOf } from './designs/drbd-file.ts';

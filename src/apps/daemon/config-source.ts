@@ -1,5 +1,6 @@
 /** The daemon's configuration sources: cluster.xml, the last active version, and the stored history. */
 import { chmod } from 'node:fs/promises';
+import { checksum } from '#src/base/checksum.ts';
 import { type Files, HostError, type Log } from '#src/base/ports.ts';
 import { decodeText } from '#src/base/xml/decode.ts';
 import { withVersion } from '#src/base/xml/version.ts';
@@ -8,7 +9,6 @@ import type { Configuration, ConfigurationSource, ReadFile } from '#src/cluster/
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { toLedger } from '#src/membership/ledger.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import { complete, parse, readAtStart } from './config-reader.ts';
 import { SettingsError } from './settings.ts';
 

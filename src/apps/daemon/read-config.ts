@@ -1,12 +1,12 @@
 /** Parses a cluster.xml into the daemon's representation. It may run in a worker thread (see config-reader.ts). */
 import { agents } from '#src/agents/registry.ts';
+import { checksum } from '#src/base/checksum.ts';
 import type { ReadFile } from '#src/cluster/base/configuration.ts';
 import { type LoadResult, loadConfig } from '#src/config/load.ts';
 import { loadShown } from '#src/config/load-shown.ts';
 import { formatProblems } from '#src/config/reading/report.ts';
 import { secretsOf } from '#src/config/secrets/redactor.ts';
 import { secretAttributes, secretParts } from '#src/config/secrets/secrets.ts';
-import { checksum } from '#src/wire/checksum.ts';
 
 export interface ConfigText {
   readonly text: string;

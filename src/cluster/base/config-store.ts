@@ -2,9 +2,10 @@
  * Persistent store of the cluster.xml versions that this node has seen. It holds the content of each version, and who
  * applied it, when and why. This node acknowledges a version only after writing it to disk.
  */
+
+import { checksum } from '#src/base/checksum.ts';
 import { type Files, HostError, type Log } from '#src/base/ports.ts';
 import { createQueue } from '#src/base/queue.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import { LaterFormatError } from '#src/wire/stored.ts';
 import { asHistory, HISTORY_FORMAT, type HistoryEntry, historyText } from './config-history.ts';
 

@@ -2,6 +2,8 @@
  * This node's cluster.xml file, as opposed to the active version. The file is read at daemon startup and on request.
  * The active version replaces an older file, which would otherwise be used after a start without a ledger.
  */
+
+import { checksum } from '#src/base/checksum.ts';
 import { HostError } from '#src/base/ports.ts';
 import { MASK } from '#src/base/secrets/secret-parts.ts';
 import type {
@@ -15,7 +17,6 @@ import { condition } from '#src/conditions/catalog.ts';
 import type { Succession } from '#src/conditions/succession.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import { nodeChanges, restartObjections } from './restart-parts.ts';
 
 export interface ConfigFileDeps {

@@ -2,6 +2,8 @@
  * The coordinator's configuration work before the first service starts. A new cluster starts with the highest version
  * among its nodes. After a cold start, a newer file is applied if all members have the same one.
  */
+
+import { checksum } from '#src/base/checksum.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
 import type { ConfigVersions } from '#src/cluster/base/call-schemas.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
@@ -11,7 +13,6 @@ import { shortDigest } from '#src/cluster/ledger/config-record.ts';
 import { type Advice, advise, joined } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import type { LocalConfig } from './local-config.ts';
 
 export interface FirstDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeName'> {

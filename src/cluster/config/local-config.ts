@@ -4,6 +4,7 @@
  * ledger records it as active.
  */
 import type { WitnessStatus } from '#src/api/types/status.ts';
+import { checksum } from '#src/base/checksum.ts';
 import { HostError, type Millis, pause } from '#src/base/ports.ts';
 import type { ConfigVersions } from '#src/cluster/base/call-schemas.ts';
 import type { Configuration, ConfigurationSource, ReadFile } from '#src/cluster/base/configuration.ts';
@@ -14,7 +15,6 @@ import { isReweighted } from '#src/config/membership/pair.ts';
 import { hasSpareWitness } from '#src/config/membership/quorum.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import { type ConfigFile, cannotUnmaskYet, createConfigFile, nameFor } from './file.ts';
 import { atStart, restartObjections, unsettledVoters, withRunning } from './restart-parts.ts';
 import { replacedVoters, unrecordedSuccession } from './succession.ts';

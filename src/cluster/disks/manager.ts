@@ -10,6 +10,8 @@ import type { AgentRegistry } from '#src/config/agent.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
 import { type DiskUse, dataFileUses, guestDiskUses } from '#src/libvirt/disk-uses.ts';
+import { QEMU_URI } from '#src/libvirt/host-uri.ts';
+import { createLibvirtModel, type LibvirtModel } from '#src/libvirt/model.ts';
 import { isStandIn, SCRATCH } from '#src/libvirt/stand-in-name.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import type { Ledger } from '#src/membership/types.ts';
@@ -23,7 +25,7 @@ import {
 } from '#src/preflight/disks/conflicts.ts';
 import { createDiskIdentities, type DiskIdentities } from '#src/preflight/disks/identity.ts';
 import { error } from '#src/preflight/guests/findings.ts';
-import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
+import { libvirtOf, libvirtUri } from '#src/preflight/guests/local-definition.ts';
 import { admit, guardDisks } from './admission.ts';
 import { createLocalUsers } from './local-users.ts';
 import { usesOnlyDrbd } from './only-drbd.ts';
@@ -47,6 +49,7 @@ export interface DiskManager extends DiskWatch, Pick<DiskSurvey, 'answer'> {
   /** Absent on a node without libvirt. */
   readonly storage: StorageManager | undefined;
   readonly identities: DiskIdentities;
+  readonly model: LibvirtModel;
   /**
    * False if a waiver of the witness could give a disk two writers, because a peer that boots in isolation may rely on a
    * timeout. Undefined until the guests' definitions have been read.
@@ -78,11 +81,14 @@ export function createDiskManager(deps: DiskManagerDeps): DiskManager {
   const { self, agents, ports, guestsDirectory } = deps.node;
   const ledger = (): Ledger => deps.membership().agreement.ledger;
   const hasLibvirt = guestsDirectory !== undefined;
+  const model = createLibvirtModel(ports);
+  let isQemu = false;
 
   /** A query would activate libvirt's socket, so a cluster without guests makes none while no guest is running. */
   async function libvirt(): Promise<Virsh | undefined> {
     if (!hasLibvirt) return undefined;
     const [managed] = guestsOf(config()).values();
+    isQemu = managed !== undefined && (await libvirtUri(ports, managed.resource.attributes)) === QEMU_URI;
     if (managed !== undefined) return libvirtOf(ports, managed.resource.attributes);
     const files = await ports.files.list('/run/libvirt/qemu').catch(() => []);
     return files.some((name) => name.endsWith('.xml')) ? libvirtOf(ports, {}) : undefined;
@@ -104,7 +110,7 @@ export function createDiskManager(deps: DiskManagerDeps): DiskManager {
   });
   const identities = createDiskIdentities({ ...ports, nodeName: self.name, volumePath });
   const sources = { ...deps, self: self.id, ledger, configured, local, identities };
-  const survey = createDiskSurvey(sources);
+  const survey = createDiskSurvey({ ...sources, validAge: () => (isQemu ? model.validAge() : 0) });
   const parts = { ...sources, survey };
   const watch = createDiskWatch({
     ...parts,
@@ -133,6 +139,7 @@ export function createDiskManager(deps: DiskManagerDeps): DiskManager {
     answer: survey.answer,
     storage,
     identities,
+    model,
     allowsWaiver() {
       const { nodes, services } = config();
       return !nodes.some(({ id }) => fencesItself(nodes, id)) || usesOnlyDrbd(services, configured.writtenBy);

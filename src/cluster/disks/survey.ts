@@ -18,6 +18,8 @@ export interface DiskSurveyDeps extends Pick<NodeContext, 'clock' | 'config' | '
   readonly configured: ConfiguredUsers;
   readonly local: LocalUsers;
   readonly identities: DiskIdentities;
+  /** See LibvirtModel. */
+  readonly validAge: () => Millis;
 }
 
 /** `maxAge` is the age up to which an earlier result is reused. No method rejects. */
@@ -43,13 +45,17 @@ export function createDiskSurvey(deps: DiskSurveyDeps): DiskSurvey {
   const here = (): readonly DiskUser[] => local.list(configured.list(config()));
   const lastReplies = new Map<NodeId, readonly DiskUser[]>();
 
+  /** A start needs a new reading, but the periodic check needs one only after a change. */
+  const scan = (maxAge: Millis): Promise<void> =>
+    local.scan(maxAge > RECENT ? Math.max(maxAge, deps.validAge()) : maxAge);
+
   async function briefly(...work: readonly Promise<void>[]): Promise<void> {
     await waitAtMost(clock, REFRESH_WAIT, Promise.all(work));
   }
 
   return {
     async answer(maxAge) {
-      await briefly(configured.load(config()), local.scan(maxAge));
+      await briefly(configured.load(config()), scan(maxAge));
       await briefly(identities.refresh(sourcesOf(here()), maxAge));
       const users = here().map((user) => ({
         ...user,
@@ -66,7 +72,7 @@ export function createDiskSurvey(deps: DiskSurveyDeps): DiskSurvey {
             reply: await deps.rpc().ask(node.id, 'disk-users', { maxAge }),
           })),
         ),
-        briefly(configured.load(config()), ...(inHook ? [] : [local.scan(maxAge)])),
+        briefly(configured.load(config()), ...(inHook ? [] : [scan(maxAge)])),
       ]);
       const all = configured.list(config());
       const eligible = new Set(all.filter(({ isEligible }) => isEligible).map(({ service }) => service));

@@ -2,12 +2,13 @@
 import { afterPeriod, type Cancel, type Millis } from '#src/base/ports.ts';
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { isTakingOver } from '#src/cluster/ledger/takeover.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { run, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Ledger } from '#src/membership/types.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
 import {
   conflictRemedy,
   type DiskConflict,
@@ -18,6 +19,7 @@ import {
 import type { AdmissionDeps } from './admission.ts';
 
 export interface DiskWatchDeps extends AdmissionDeps {
+  readonly self: NodeId;
   readonly isMember: () => boolean;
   /** Receives the configured users whose paths are valid here, or undefined if no resource uses a disk. */
   readonly store: (users: readonly DiskUser[] | undefined) => Promise<void>;
@@ -75,6 +77,7 @@ export function createDiskWatch(deps: DiskWatchDeps): DiskWatch {
 
   async function check(): Promise<void> {
     const isSame = seen?.ledger === ledger() && seen.config === config();
+    if (!isSame && clock.now() < checked.until && isTakingOver(ledger(), config(), deps.self)) return;
     const current = isSame ? checked.fingerprint : fingerprint();
     seen = { ledger: ledger(), config: config() };
     const isChanged = current !== checked.fingerprint;

@@ -1,5 +1,6 @@
 /** On the coordinator, stores an edited definition on every member (S8), and retries the guest's failed starts. */
 import type { CommandResult } from '#src/api/types/commands.ts';
+import { checksum } from '#src/base/checksum.ts';
 import type { ArgumentOf } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -10,7 +11,6 @@ import { guestsOf } from '#src/config/guests.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { checksum } from '#src/wire/checksum.ts';
 
 /** `refused` means that the record was not written. After `unknown`, it may have been. */
 export type RecordOutcome = 'committed' | 'refused' | 'unknown';

@@ -7,8 +7,9 @@ import { find, readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { diskOf } from '#src/libvirt/domain-xml.ts';
+import { type LocalGuest, readGuest } from '#src/libvirt/read-guest.ts';
 import { VIRSH_ENVIRONMENT } from '#src/libvirt/virsh.ts';
-import { defineHere, type LocalGuest, readGuest } from '#src/preflight/guests/local-definition.ts';
+import { defineHere } from '#src/preflight/guests/local-definition.ts';
 import type { SyncContext } from './sync-context.ts';
 
 const READ_MS: Millis = 5_000;

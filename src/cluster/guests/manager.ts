@@ -31,10 +31,11 @@ import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
 import { type DomainDisk, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { restrictMedia } from '#src/libvirt/private-media.ts';
+import { readGuest } from '#src/libvirt/read-guest.ts';
 import { sameMember } from '#src/membership/epoch.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
-import { definitionFile, libvirtOf, readGuest, runsHere } from '#src/preflight/guests/local-definition.ts';
+import { definitionFile, libvirtOf, runsHere } from '#src/preflight/guests/local-definition.ts';
 import { sweepStandIn } from '#src/preflight/guests/stand-in-removal.ts';
 import { providedFor } from '#src/preflight/provided.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
@@ -69,7 +70,7 @@ export interface GuestManagerDeps
   readonly node: NodeDeps;
   readonly reports: Pick<Supervisor, 'part'>;
   readonly configManager: () => Pick<ConfigManager, 'localConfig' | 'redact'>;
-  readonly disks: Pick<DiskManager, 'refresh' | 'claimForHook' | 'identities'>;
+  readonly disks: Pick<DiskManager, 'refresh' | 'claimForHook' | 'identities' | 'model'>;
   readonly orderExecutor: () => Pick<OrderExecutor, 'doubts'>;
 }
 
@@ -242,6 +243,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     ledger,
     store,
     peers,
+    model: deps.disks.model,
     devices,
     isShared: (guest, source) =>
       isSharedDisk(

@@ -3,7 +3,8 @@ import type { Clock, Millis } from '#src/base/ports.ts';
 import type { GuestNetworks, NetworkedGuest } from '#src/cluster/base/node-deps.ts';
 import type { KeptGuest } from '#src/config/guests.ts';
 import { domainInterfaces, interfaceOfNetwork } from '#src/libvirt/guest-interfaces.ts';
-import { type GuestPorts, libvirtOf, readGuest } from '#src/preflight/guests/local-definition.ts';
+import { readGuest } from '#src/libvirt/read-guest.ts';
+import { type GuestPorts, libvirtOf } from '#src/preflight/guests/local-definition.ts';
 
 export interface GuestNetworksDeps {
   readonly ports: GuestPorts & { readonly clock: Clock };

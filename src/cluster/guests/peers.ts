@@ -1,4 +1,6 @@
 /** Exchanges the state of guests with the other members, and records it in the ledger. */
+
+import { checksum } from '#src/base/checksum.ts';
 import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import {
@@ -12,7 +14,6 @@ import {
 } from '#src/cluster/ledger/guest-records.ts';
 import { factReport } from '#src/cluster/ledger/publisher.ts';
 import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
-import { checksum } from '#src/wire/checksum.ts';
 
 export interface PeersDeps {
   readonly nodeName: string;

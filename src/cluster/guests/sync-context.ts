@@ -1,10 +1,12 @@
 /** The context and helpers shared by the steps that synchronize one guest with the cluster. */
+
+import { checksum } from '#src/base/checksum.ts';
 import type { Files, Host } from '#src/base/ports.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { guestRecord, type Part } from '#src/cluster/ledger/guest-records.ts';
+import type { LibvirtModel } from '#src/libvirt/model.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { libvirtOf } from '#src/preflight/guests/local-definition.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import type { Baselines } from './baselines.ts';
 import type { DeviceCheck } from './device-check.ts';
 import type { Peers } from './peers.ts';
@@ -16,12 +18,13 @@ export interface SyncDeps {
   readonly ledger: () => Ledger;
   readonly store: TextStore;
   readonly peers: Peers;
+  readonly model: LibvirtModel;
   readonly baselines: Baselines;
   readonly devices: Pick<DeviceCheck, 'observe' | 'observeStopped'>;
   /** See isSharedDisk. */
   readonly isShared: (guest: string, source: string) => Promise<boolean>;
   readonly ports: Pick<Host, 'clock' | 'commands' | 'random'> & {
-    readonly files: Pick<Files, 'read' | 'stat' | 'watch'>;
+    readonly files: Pick<Files, 'read' | 'stat'>;
   };
   /** Whether all nodes run this release. */
   readonly isUpgraded: () => boolean;

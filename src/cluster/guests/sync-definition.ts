@@ -1,4 +1,6 @@
 /** Synchronizes the persistent definition of a guest with the cluster, and records the images that the guest uses. */
+
+import { checksum } from '#src/base/checksum.ts';
 import { sameJson } from '#src/base/json.ts';
 import type { Millis } from '#src/base/ports.ts';
 import {
@@ -11,14 +13,9 @@ import {
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { type DiskImage, diskImages, withDisksOf, withImagesOf } from '#src/libvirt/disk-images.ts';
 import { writtenSource } from '#src/libvirt/disk-uses.ts';
+import { definitionWithPasswords, type LocalGuest, readGuest } from '#src/libvirt/read-guest.ts';
 import { guardedConsoles, withPasswords } from '#src/preflight/guests/console-passwords.ts';
-import {
-  defineHere,
-  definitionWithPasswords,
-  type LocalGuest,
-  readGuest,
-} from '#src/preflight/guests/local-definition.ts';
-import { checksum } from '#src/wire/checksum.ts';
+import { defineHere } from '#src/preflight/guests/local-definition.ts';
 import { publish, type SyncContext, unavailable } from './sync-context.ts';
 import { recordedPasswords } from './sync-passwords.ts';
 import { attachedDisks, definitionAction, differingDisks, outdatedDisks, usedDisks } from './sync-rules.ts';

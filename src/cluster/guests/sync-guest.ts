@@ -4,7 +4,8 @@ import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { guestRecord, type UsageRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { DiskImage } from '#src/libvirt/disk-images.ts';
-import { type LocalGuest, readGuest, runsHere } from '#src/preflight/guests/local-definition.ts';
+import type { LocalGuest } from '#src/libvirt/read-guest.ts';
+import { runsHere } from '#src/preflight/guests/local-definition.ts';
 import type { SyncContext } from './sync-context.ts';
 import {
   disksInUse,
@@ -51,8 +52,8 @@ export async function syncGuest(context: SyncContext, booted?: readonly DiskImag
 
 async function syncAll(context: SyncContext, booted?: readonly DiskImage[]): Promise<SyncResult> {
   const { guest, nodeName, baselines } = context;
-  const readAt = context.ports.clock.wall();
-  const found = await readGuest(context.virsh, guest);
+  const read = context.purpose === 'poll' ? context.model.current : context.model.fresh;
+  const { found, readAt } = await read(context.virsh, guest);
   if (found.kind === 'silent') return { silent: found.why, problems: [] };
   let local = found.kind === 'known' ? found : undefined;
   const { ranHere } = await baselines.get(guest);

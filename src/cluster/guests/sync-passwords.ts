@@ -3,15 +3,16 @@
  * reports and the output of commands. The latest change on any node wins. A removal is reverted, because `virsh define`
  * of an ordinary dump removes a password too.
  */
+
+import { checksum } from '#src/base/checksum.ts';
 import { guestRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
+import { definitionWithPasswords, type LocalGuest } from '#src/libvirt/read-guest.ts';
 import {
   type ConsolePasswords,
   consoleTypes,
   passwordsOf,
   withPasswords,
 } from '#src/preflight/guests/console-passwords.ts';
-import { definitionWithPasswords, type LocalGuest } from '#src/preflight/guests/local-definition.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import { publish, type SyncContext } from './sync-context.ts';
 
 export interface PasswordsResult {

@@ -4,13 +4,13 @@
  * is in use.
  */
 
+import { checksum } from '#src/base/checksum.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
+import { definitionWithPasswords, type LocalGuest } from '#src/libvirt/read-guest.ts';
 import { isUnsupported } from '#src/libvirt/refusal.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import { withPasswordsOf } from '#src/preflight/guests/console-passwords.ts';
 import { firmwarePaths, readFirmware, writeFirmware } from '#src/preflight/guests/firmware-state.ts';
-import { definitionWithPasswords, type LocalGuest } from '#src/preflight/guests/local-definition.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import { publish, type SyncContext, unavailable } from './sync-context.ts';
 
 interface Snapshot {

@@ -1,6 +1,6 @@
 /**
- * Keeps the state of all guests synchronized with the cluster. libvirt reports no event for a snapshot or for most
- * `--config` changes, but it rewrites its own files for each, so those files are watched.
+ * Keeps the state of all guests synchronized with the cluster. A guest gets a round when libvirt or the ledger has
+ * changed it, and periodically.
  */
 import { afterPeriod, type Cancel, type Millis } from '#src/base/ports.ts';
 import { createQueue, type Queue } from '#src/base/queue.ts';
@@ -11,7 +11,6 @@ import type { DiskImage } from '#src/libvirt/disk-images.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
-import { createLibvirtFiles } from './libvirt-files.ts';
 import type { Purpose, SyncContext, SyncDeps } from './sync-context.ts';
 import { type SyncResult, syncGuest } from './sync-guest.ts';
 import { runsElsewhere } from './sync-rules.ts';
@@ -43,7 +42,7 @@ export interface Synchronizer {
 }
 
 const POLL: Millis = 1_000;
-/** The longest time between two rounds, for changes that libvirt's files do not show. */
+/** The longest time between two rounds, for changes outside the definitions, such as the size of a disk. */
 const REFRESH: Millis = 30_000;
 /** The shorter interval that applies to a running guest with firmware state, and after a round that failed. */
 const REFRESH_SOON: Millis = 5_000;
@@ -68,13 +67,14 @@ interface Tracked {
 }
 
 export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
-  const { clock, files } = deps.ports;
+  const { clock } = deps.ports;
+  const { model } = deps;
   const tracked = new Map<string, Tracked>();
-  const libvirtFiles = createLibvirtFiles(files, pollRunning);
   let timer: Cancel = () => {};
   let isReconciling = false;
   let isChecking = false;
   let inputs: Inputs | undefined;
+  model.listen(pollRunning);
 
   function track(guest: string): Tracked {
     const state = tracked.get(guest) ?? {
@@ -127,7 +127,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
     const records = (['definition', 'passwords', 'usage', 'accepted'] as const).map(
       (kind) => ledger.get(guestKey(guest, kind))?.value,
     );
-    return JSON.stringify([entry?.state, entry?.owner, records, await libvirtFiles.digest(guest)]);
+    return JSON.stringify([entry?.state, entry?.owner, records, await model.digest(guest)]);
   }
 
   async function poll(guest: string, kept: KeptGuest, state: Tracked): Promise<void> {
@@ -136,6 +136,8 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
     await exclusive(
       guest,
       async (context) => {
+        // The ledger can show the end of a migration before libvirt's files are checked.
+        if (current !== state.fingerprint) model.forget(guest);
         const result = await syncGuest(context);
         const { local, silent, problems, isPending } = result;
         const hasFirmware = local?.live !== undefined && firmwarePaths(local.live).length > 0;
@@ -172,7 +174,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
 
   async function pollChanged(): Promise<void> {
     isChecking = true;
-    const generation = await libvirtFiles.check();
+    const generation = await model.check();
     isChecking = false;
     const [ledger, guests] = [deps.ledger(), deps.guests()];
     if (inputs?.ledger !== ledger || inputs.guests !== guests || inputs.generation !== generation)
@@ -190,6 +192,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
     const guests = deps.guests();
     for (const guest of [...tracked.keys()].filter((one) => !guests.has(one))) {
       tracked.delete(guest);
+      model.forget(guest);
       deps.polled(guest);
       void deps.baselines.forget(guest);
     }
@@ -220,7 +223,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
     start: tick,
     stop() {
       timer();
-      libvirtFiles.stop();
+      model.stop();
     },
   };
 }

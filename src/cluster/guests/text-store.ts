@@ -3,10 +3,11 @@
  * is kept in a file named after its digest. The ledger holds only the digest of the current version, and a member that
  * lacks the file fetches it from another member.
  */
+
+import { checksum } from '#src/base/checksum.ts';
 import type { Clock, Files, Log, Millis } from '#src/base/ports.ts';
 import { guestRecord, PARTS, type Part } from '#src/cluster/ledger/guest-records.ts';
 import type { Ledger } from '#src/membership/types.ts';
-import { checksum } from '#src/wire/checksum.ts';
 
 export interface TextStoreDeps {
   /** A directory that survives a reboot. */

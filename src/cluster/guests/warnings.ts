@@ -6,7 +6,6 @@ import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
-import type { Virsh } from '#src/libvirt/virsh.ts';
 import { definitionFile } from '#src/preflight/guests/local-definition.ts';
 import { correctedFile } from './start-check.ts';
 import type { SyncContext } from './sync-context.ts';
@@ -37,7 +36,7 @@ export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['
     if (local.live === undefined)
       return [
         ...revertedDisks(context, local.definition),
-        ...((await hasManagedSave(context.virsh, guest))
+        ...((await context.model.isSaved(context.virsh, guest))
           ? [condition('guest.managed-save', { guest, node: nodeName })]
           : []),
       ];
@@ -96,10 +95,4 @@ function revertedDisks({ guest, nodeName, ledger }: SyncContext, definition: str
   return used
     .filter(({ target }) => targets.includes(target))
     .map(({ target, source }) => condition('guest.disk-reverted', { guest, disk: target, image: source }));
-}
-
-/** Whether `virsh managedsave` left a memory image of the guest on this host. Never rejects. */
-async function hasManagedSave(virsh: Virsh, guest: string): Promise<boolean> {
-  const listed = await virsh(['list', '--name', '--all', '--with-managed-save']);
-  return listed.kind === 'done' && listed.stdout.split('\n').includes(guest);
 }

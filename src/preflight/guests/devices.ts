@@ -3,8 +3,9 @@ import { canonicalIp } from '#src/base/address.ts';
 import { find, readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { diskOf, parseDomain } from '#src/libvirt/domain-xml.ts';
+import { readGuest } from '#src/libvirt/read-guest.ts';
 import { QUERY_MS, VIRSH_ENVIRONMENT } from '#src/libvirt/virsh.ts';
-import { type GuestPorts, libvirtOf, readGuest } from './local-definition.ts';
+import { type GuestPorts, libvirtOf } from './local-definition.ts';
 
 export interface GuestDevices {
   readonly running: boolean;

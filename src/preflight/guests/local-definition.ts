@@ -1,8 +1,8 @@
-/** Reads a guest's definition and state from the local libvirt, and defines guests. */
+/** Finds a guest's libvirt and its definition file, and defines guests. */
 import { guestSettings, hypervisorUri } from '#src/agents/vm/settings.ts';
 import type { Files, Millis } from '#src/base/ports.ts';
 import { hostUri } from '#src/libvirt/host-uri.ts';
-import { isAbsent } from '#src/libvirt/refusal.ts';
+import { definitionWithPasswords } from '#src/libvirt/read-guest.ts';
 import { type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
 import { withPasswordsOf } from './console-passwords.ts';
 
@@ -10,13 +10,6 @@ import { withPasswordsOf } from './console-passwords.ts';
 const TIMEOUT: Millis = 5_000;
 
 export type GuestPorts = VirshPorts & { readonly files: Pick<Files, 'read'> };
-
-type DefinitionHere = { readonly kind: 'known'; readonly definition: string } | Unavailable;
-
-type Unavailable =
-  | { readonly kind: 'unknown' }
-  /** libvirt did not respond. */
-  | { readonly kind: 'silent'; readonly why: string };
 
 /** Returns the virsh client for a guest's local libvirt. `attributes` are those of its resource. Never rejects. */
 export async function libvirtOf(
@@ -33,40 +26,6 @@ export async function libvirtUri(
   return hypervisorUri(attributes) ?? hostUri(ports.files);
 }
 
-/** A guest's definitions in the local libvirt, without console passwords. */
-export interface LocalGuest {
-  readonly kind: 'known';
-  /** The persistent definition. */
-  readonly definition: string;
-  /** The XML of the running guest; undefined when it is off. */
-  readonly live: string | undefined;
-}
-
-/**
- * Reads the persistent and the live definition. It retries if a snapshot or a disk pivot changes the definition between
- * the two reads. Never rejects.
- */
-export async function readGuest(virsh: Virsh, guest: string): Promise<LocalGuest | Unavailable> {
-  for (let attempt = 0; attempt < 3; attempt += 1) {
-    const before = await dump(virsh, guest, '--inactive');
-    if (before.kind !== 'known') return before;
-    const current = await dump(virsh, guest);
-    if (current.kind !== 'known') return current;
-    // Only an active domain has an ID.
-    const live = /^<domain [^>]*\bid='\d/.test(current.definition) ? current.definition : undefined;
-    if (live === undefined && current.definition === before.definition) return { ...before, live };
-    const after = await dump(virsh, guest, '--inactive');
-    if (after.kind !== 'known') return after;
-    if (after.definition === before.definition) return { ...after, live };
-  }
-  return { kind: 'silent', why: 'its definition keeps changing' };
-}
-
-/** The persistent definition with its console passwords, which must not appear in any output. Never rejects. */
-export function definitionWithPasswords(virsh: Virsh, guest: string): Promise<DefinitionHere> {
-  return dump(virsh, guest, '--inactive', '--security-info');
-}
-
 /**
  * Defines a guest and keeps the console passwords that it has on this host. Returns the error, if any. Never rejects.
  */
@@ -80,13 +39,6 @@ export async function defineHere(
   const text = own.kind === 'known' ? withPasswordsOf(own.definition, definition) : definition;
   const answer = await virsh(['define', '/dev/stdin'], text);
   return answer.kind === 'done' ? undefined : answer.message;
-}
-
-async function dump(virsh: Virsh, guest: string, ...options: readonly string[]): Promise<DefinitionHere> {
-  const answer = await virsh(['dumpxml', ...options, '--domain', guest]);
-  if (answer.kind === 'done') return { kind: 'known', definition: answer.stdout };
-  if (answer.kind === 'refused' && isAbsent(answer)) return { kind: 'unknown' };
-  return { kind: 'silent', why: answer.message };
 }
 
 /** Whether the guest is running on this host. The paused target of a migration is not. Never rejects. */

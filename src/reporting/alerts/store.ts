@@ -1,11 +1,11 @@
 /** What each target has received, and what it has yet to receive. It is stored, so that a restart neither repeats nor loses an alert. */
 import { type Infer, list, number, object, record, text } from '#src/api/types/schema.ts';
+import { checksum } from '#src/base/checksum.ts';
 import { parseJson } from '#src/base/json.ts';
 import { createQueue } from '#src/base/queue.ts';
 import { type Announced, Announcements, Problem } from '#src/cluster/base/alert-report.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import type { AlertTarget } from '#src/config/model.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import type { PartContext } from '../part.ts';
 
 type ByKey = Readonly<Record<string, Announced>>;

@@ -3,6 +3,7 @@ import type { GuestFinding, GuestReport } from '#src/api/types/guest-checks.ts';
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import type { GuestAddResult } from '#src/api/types/guest-results.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
+import { checksum } from '#src/base/checksum.ts';
 import { addGuest } from '#src/config/edit/add-guest.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -12,7 +13,6 @@ import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 import { allowsNode, type Scope } from '#src/config/services/may-run.ts';
 import { missingLimit } from '#src/preflight/drbd/copy-nodes.ts';
 import { copyHoldersHere } from '#src/preflight/drbd/stranded-copies.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import type { PartContext } from '../part.ts';
 
 export interface AddingDeps extends Pick<PartContext, 'config' | 'agents' | 'state' | 'core'> {

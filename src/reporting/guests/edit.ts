@@ -5,6 +5,7 @@
 import type { GuestEditCommand } from '#src/api/types/guest-commands.ts';
 import type { GuestEditResult } from '#src/api/types/guest-results.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
+import { checksum } from '#src/base/checksum.ts';
 import { createQueue } from '#src/base/queue.ts';
 import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -23,7 +24,6 @@ import {
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { providedFor } from '#src/preflight/provided.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import type { PartContext } from '../part.ts';
 import { locate, openConsoles, revertedImages, textProblems } from './edit-rules.ts';
 

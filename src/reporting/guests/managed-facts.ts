@@ -1,5 +1,6 @@
 /** Refreshes and collects the facts for the verdict about the managed guests (preflight/guests/verdict.ts). */
 import type { HostGuest } from '#src/api/types/guest-checks.ts';
+import { checksum } from '#src/base/checksum.ts';
 import { type AskDeps, askMembers } from '#src/cluster/base/ask-members.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -10,7 +11,6 @@ import { untestedMigration } from '#src/conditions/readiness.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterFacts, RouteFault } from '#src/preflight/guests/verdict.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
-import { checksum } from '#src/wire/checksum.ts';
 
 export interface RefreshedFacts {
   /** Has the cluster record an edit that was made a moment ago, because the nodes check the recorded definition. */

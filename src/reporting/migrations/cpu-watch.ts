@@ -7,6 +7,7 @@ import { createQueue } from '#src/base/queue.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { isTakingOver } from '#src/cluster/ledger/takeover.ts';
 import { commonCpuRemedy, lacksFeatures, restartRemedy } from '#src/conditions/cpu-text.ts';
 import { condition } from '#src/conditions/full-catalog.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
@@ -55,7 +56,8 @@ export function createCpuWatch(deps: CpuWatchDeps): CpuWatch {
   const loop = createLoop(clock, round);
 
   async function round(): Promise<Millis> {
-    if (situation() !== compared || clock.now() >= dueAt) await queue(compareAll);
+    const isChanged = situation() !== compared && !isTakingOver(deps.ledger(), config(), self);
+    if (isChanged || clock.now() >= dueAt) await queue(compareAll);
     return TICK_MS;
   }
 

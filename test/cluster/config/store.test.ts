@@ -1,8 +1,8 @@
 /** Versions on a node's disk are stored atomically and eventually pruned. */
 import { expect, test } from 'vitest';
+import { checksum } from '#src/base/checksum.ts';
 import { createConfigStore } from '#src/cluster/base/config-store.ts';
 import { createFiles } from '#src/host/files.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import { makeFixture } from '#test/agents/fixture.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 

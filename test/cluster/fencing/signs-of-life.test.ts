@@ -1,11 +1,7 @@
 /** Messages about a node that seems to be down but is alive. */
 import { expect, test } from 'vitest';
-import {
-  manualConfirmation,
-  observationsOf,
-  repairOwnLinks,
-  signOfLife,
-} from '#src/cluster/fencing/signs-of-life.ts';
+import { observationsOf, repairOwnLinks } from '#src/cluster/fencing/observations.ts';
+import { manualConfirmation, signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
 import { Detector } from '#src/membership/detector.ts';
 import { mergeContext } from '#test/cluster/support/merge.ts';
 import { epoch, heartbeat, member } from '#test/membership/support/samples.ts';

@@ -1,12 +1,12 @@
 /** One round of synchronization on a node that does not run the guest, or should not. */
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
+import { checksum } from '#src/base/checksum.ts';
 import type { Baseline } from '#src/cluster/guests/baselines.ts';
 import { disksInUse, followAttachedDisks, syncDefinition } from '#src/cluster/guests/sync-definition.ts';
 import { syncGuest } from '#src/cluster/guests/sync-guest.ts';
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import { scriptLibvirt } from '#test/agents/vm/scripted-libvirt.ts';
 import { entry } from '#test/resources/service-samples.ts';
 

@@ -1,12 +1,12 @@
 /** The console passwords of a guest on two nodes that share a ledger. */
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
+import { checksum } from '#src/base/checksum.ts';
 import type { Baseline } from '#src/cluster/guests/baselines.ts';
 import type { Purpose } from '#src/cluster/guests/sync-context.ts';
 import { syncPasswords } from '#src/cluster/guests/sync-passwords.ts';
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { passwordsOf } from '#src/preflight/guests/console-passwords.ts';
-import { checksum } from '#src/wire/checksum.ts';
 
 const vnc = (password?: string): string =>
   `<domain><graphics type='vnc'${password === undefined ? '' : ` passwd='${password}'`}/></domain>`;

@@ -1,11 +1,11 @@
 /** The texts of guests on a node's disk, and their records in the ledger. */
 import { expect, test } from 'vitest';
+import { checksum } from '#src/base/checksum.ts';
 import { parseJson } from '#src/base/json.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import { createTextStore } from '#src/cluster/guests/text-store.ts';
 import { nextGuestRecord, TextReport, UsageRecord } from '#src/cluster/ledger/guest-records.ts';
 import type { Ledger } from '#src/membership/types.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
 const [A, B] = [checksum('<a/>'), checksum('<b/>')];

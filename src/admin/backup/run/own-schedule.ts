@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { fail } from '#src/admin/storage/node.ts';
-import { checksum } from '#src/wire/checksum.ts';
+import { checksum } from '#src/base/checksum.ts';
 import { openStore } from '../open.ts';
 import { type Environment, runProgram } from '../programs.ts';
 import { readSettings, SERVICE } from '../settings.ts';

@@ -3,8 +3,8 @@
  * its disks. Each message is a line of JSON, and an empty line is a keepalive. The nodes may run different releases.
  */
 import type { StoredState } from '#src/api/types/guest-results.ts';
+import { checksum } from '#src/base/checksum.ts';
 import { backupPaths } from '#src/libvirt/backup-record.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import type { Consistency, FileRole } from '../manifest.ts';
 
 export const RUN_DIRECTORY = '/run/picket';

@@ -1,10 +1,10 @@
 /** Reports damaged backups to the daemon as failed backups, whichever command has found them. */
 import type { ControlClient } from '#src/api/client.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { checksum } from '#src/base/checksum.ts';
 import { errorMessage } from '#src/base/ports.ts';
 import { publicTarget } from '#src/config/secrets/backup-credentials.ts';
 import { errorCode } from '#src/host/host-error.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import { isFinished, timeOf } from '../catalog.ts';
 import { DAMAGED } from '../manifest.ts';
 import { createBackupReporter } from '../reporter.ts';

@@ -1,8 +1,9 @@
 /** Reads the definition of a guest that is copied, and points it to the new disks. */
+
+import { checksum } from '#src/base/checksum.ts';
 import { plainText } from '#src/base/text-file.ts';
 import { find, parseTree, textAt, type XmlNode, XmlSyntaxError } from '#src/base/xml/tree.ts';
 import { diskOf } from '#src/libvirt/domain-xml.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import { sizeOfFile } from '../guest-media.ts';
 import { requireNotVmware } from '../images/vmware.ts';
 import { fail, type Node } from '../node.ts';

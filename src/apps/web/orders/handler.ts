@@ -10,13 +10,13 @@ import { inDependencyOrder } from '#src/apps/cli/selection/dependencies.ts';
 import { runSelection } from '#src/apps/cli/selection/run.ts';
 import { moveOf } from '#src/apps/cli/services/command.ts';
 import { CliError } from '#src/apps/cli/shared/run.ts';
+import { checksum } from '#src/base/checksum.ts';
 import type { Clock, Millis } from '#src/base/ports.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { OrderView, Question, RichText } from '#src/views/web/model.ts';
 import { isDangerous, readOrder } from '#src/views/web/orders.ts';
 import { choice } from '#src/views/web/rich-text.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import { cancels, continues, execute, type Outcome, outcomeOf, subjectOf } from './execute.ts';
 import { aboutSelection, questionFor, type ResolvedOrder } from './questions.ts';
 

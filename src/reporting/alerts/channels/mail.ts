@@ -1,11 +1,12 @@
 /** Sends an alert as mail through the host's sendmail, which queues and retries it. */
+
+import { checksum } from '#src/base/checksum.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { abridgedOutput } from '#src/base/secrets/abridged-output.ts';
 import { quotedOutput } from '#src/base/secrets/quoted-output.ts';
 import { INSTALL_SENDMAIL, SENDMAIL } from '#src/config/alert-targets.ts';
 import type { AlertTarget } from '#src/config/model.ts';
 import type { Alert } from '#src/reporting/alerts/alert.ts';
-import { checksum } from '#src/wire/checksum.ts';
 import { bodyOf, encodedWords, isPlainHeader, subjectOf } from './text.ts';
 import { type ChannelPorts, commandProblem, type Delivery, environmentWith } from './transport.ts';
 

@@ -1,32 +1,36 @@
 /**
- * Detects changes to the files in which libvirt keeps the persistent and live definitions of guests. libvirt replaces a
- * file by renaming a new one, so the files are read only after their directory has changed.
+ * Detects changes to the files in which libvirt keeps the persistent and live definitions of guests, because libvirt
+ * reports no event for a snapshot or for most `--config` changes. It replaces a file by renaming a new one, so the files are
+ * read only after their directory has changed.
  */
+import { checksum } from '#src/base/checksum.ts';
 import { type Cancel, type Files, readTextOrEmpty } from '#src/base/ports.ts';
-import { checksum } from '#src/wire/checksum.ts';
 
-export interface LibvirtFiles {
+export interface GuestFiles {
   /** Checks the directories. Call this once per second. The result increases if a file may have changed. Never rejects. */
   check(): Promise<number>;
-  /** A checksum of the guest's files that is no older than the last check. Never rejects. */
+  /** A checksum of the guest's files that is no older than the last check, and empty if there are none. Never rejects. */
   digest(guest: string): Promise<string>;
   stop(): void;
 }
 
 const RUNNING = '/run/libvirt/qemu';
 const DIRECTORIES = ['/etc/libvirt/qemu', RUNNING];
+/** libvirt creates this file when it starts, and it then loads any definitions that were changed without it. */
+const DRIVER_PID = 'driver.pid';
 
-/** `changed` is called as soon as libvirt has stored a change of a running guest, such as a snapshot or a block job. */
-export function createLibvirtFiles(
+/** `changed` is called without a check for the file of a running guest. */
+export function createGuestFiles(
   files: Pick<Files, 'read' | 'stat' | 'watch'>,
   changed: (guest: string) => void = () => {},
-): LibvirtFiles {
+): GuestFiles {
   let unwatch: Cancel | undefined;
   let isStopped = false;
   const digests = new Map<string, Promise<string>>();
   let checking: Promise<number> | undefined;
-  let lastTimes = '';
+  let lastTimes: readonly number[] = [];
   let isSteady = false;
+  let hasEvents = false;
   let generation = 0;
 
   /** Returns NaN if the time is unknown. */
@@ -36,7 +40,10 @@ export function createLibvirtFiles(
   }
 
   function onChange(name: string): void {
+    hasEvents = true;
+    if (name === DRIVER_PID) isSteady = false;
     if (!name.endsWith('.xml')) return;
+    generation += 1;
     const guest = name.slice(0, -'.xml'.length);
     digests.delete(guest);
     changed(guest);
@@ -44,23 +51,29 @@ export function createLibvirtFiles(
 
   async function check(): Promise<number> {
     const times = await Promise.all(DIRECTORIES.map(changeTime));
+    const [stored, running] = times.map((time, index) => time === lastTimes[index]);
+    // The events name the files that have changed. A change without any shows that they were lost.
+    const isSame = stored === true && (running === true || (hasEvents && unwatch !== undefined));
     if (times.at(-1) !== 0 && !isStopped)
       unwatch ??= files.watch?.(RUNNING, onChange, () => {
         unwatch = undefined;
       });
-    const isSame = times.join() === lastTimes && !times.includes(Number.NaN);
     // Two changes can have the same timestamp, so the files are read once more after the last visible change.
     if (!isSame || !isSteady) {
       digests.clear();
       generation += 1;
     }
-    [lastTimes, isSteady, checking] = [times.join(), isSame, undefined];
+    [lastTimes, isSteady, hasEvents, checking] = [times, isSame, false, undefined];
     return generation;
   }
 
   async function read(guest: string): Promise<string> {
-    const contents = DIRECTORIES.map((directory) => readTextOrEmpty(files, `${directory}/${guest}.xml`));
-    return checksum(JSON.stringify(await Promise.all(contents)));
+    const paths = [
+      `${RUNNING}/${DRIVER_PID}`,
+      ...DIRECTORIES.map((directory) => `${directory}/${guest}.xml`),
+    ];
+    const [pid, ...texts] = await Promise.all(paths.map((path) => readTextOrEmpty(files, path)));
+    return texts.join('') === '' ? '' : checksum(JSON.stringify([pid, texts]));
   }
 
   return {

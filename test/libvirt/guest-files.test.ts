@@ -2,12 +2,12 @@
 import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, it, onTestFinished } from 'vitest';
-import { createLibvirtFiles } from '#src/cluster/guests/libvirt-files.ts';
 import { createFiles } from '#src/host/files.ts';
+import { createGuestFiles } from '#src/libvirt/guest-files.ts';
 
 function host(changed: number | undefined) {
   const disk = { changed, text: 'first', reads: 0 };
-  const files = createLibvirtFiles({
+  const files = createGuestFiles({
     stat: async () => ({
       size: 0,
       mode: 0,
@@ -66,7 +66,7 @@ it('reports a change of a running guest without a check, also after libvirt has 
   const directory = `${root}/qemu`;
   const real = createFiles();
   const changed: string[] = [];
-  const files = createLibvirtFiles(
+  const files = createGuestFiles(
     {
       read: real.read,
       stat: () => real.stat(directory),
