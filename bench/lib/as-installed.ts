@@ -9,8 +9,7 @@ const NOTIFY_SOCKET = '/run/notify';
 const PING_PORT = 8099;
 const ALERTS = `<alert url="http://127.0.0.1:${PING_PORT}/alert" format="json"/><alert ping="http://127.0.0.1:${PING_PORT}/"/>`;
 /**
- * Answers the alerts and the pings, and discards the notifications for systemd, each of which costs the daemon a child process. It is not
- * itself a child.
+ * Answers the alerts and the pings, and discards the notifications for systemd. It is not a child of the daemon.
  */
 const RECEIVER = `
 import http.server, socket, socketserver, threading

@@ -249,7 +249,7 @@ export interface Files {
   stat(path: string): Promise<FileStat | undefined>;
   /**
    * Resolves the path of a block device, and returns its number. Undefined for any other path, and for one that leads
-   * through storage that can hang. Never rejects.
+   * out of /dev, where storage can hang. Never rejects.
    */
   device?(path: string): Promise<{ readonly resolved: string; readonly number: number } | undefined>;
   /**

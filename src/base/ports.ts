@@ -30,8 +30,8 @@ export type * from './port-types.ts';
 export type { PortActivity, Tap, Taps } from './tap-port.ts';
 
 /**
- * Schedules the next round of periodic work. It may begin up to half a second early, so that rounds share a wakeup, which
- * costs more CPU time than most of them do.
+ * Schedules the next round of periodic work. It may begin up to half a second early (a second in the reporter), so that
+ * rounds share a wakeup, which costs more CPU time than most of them do.
  */
 export function afterPeriod(clock: Clock, period: Millis, fn: () => void): Cancel {
   return clock.aligned?.(period, fn) ?? clock.after(period, fn);

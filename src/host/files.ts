@@ -28,7 +28,6 @@ import {
 } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { isOwnStorage } from '#src/base/own-storage.ts';
 import { type FileStat, type Files, HostError } from '#src/base/ports.ts';
 import { createKeyedQueue } from '#src/base/queue.ts';
 import { errorCode, hostError } from '#src/host/host-error.ts';
@@ -88,7 +87,7 @@ const MAX_LINKS = 8;
 
 /** Follows one link at a time, and rejects at anything that is neither a link nor a block device. */
 async function findDevice(path: string): ReturnType<NonNullable<Files['device']>> {
-  for (let links = 0, next = path; links < MAX_LINKS && isOwnStorage(resolve(next)); links += 1) {
+  for (let links = 0, next = path; links < MAX_LINKS && resolve(next).startsWith('/dev/'); links += 1) {
     const found = await lstat(next);
     if (found.isBlockDevice()) return { resolved: await realpath(next), number: found.rdev };
     const target = await readlink(next);

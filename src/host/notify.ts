@@ -28,7 +28,7 @@ export function createNotify(options: NotifyOptions): Notify {
   const socket = env['NOTIFY_SOCKET'];
   const enqueue = createQueue();
   // Without --no-block, the tool waits up to 5 s for systemd. With --pid, the message is attributed to the daemon.
-  const flags = options.lendsPid === false ? [] : ['--no-block', `--pid=${pid}`];
+  let flags = options.lendsPid === false ? [] : ['--no-block', `--pid=${pid}`];
   let sendNow: ReturnType<typeof unixDatagrams> | undefined;
   let beating = false;
   let complained = false;
@@ -46,6 +46,11 @@ export function createNotify(options: NotifyOptions): Notify {
     sendNow ??= unixDatagrams(socket);
     if (sendNow(assignments.join('\n'))) return;
     let outcome = await call(assignments);
+    if (outcome.kind === 'exited' && outcome.code !== 0 && outcome.stderr.includes('no-block')) {
+      // Before systemd 246, the tool neither waits nor supports the option.
+      flags = flags.filter((flag) => flag !== '--no-block');
+      outcome = await call(assignments);
+    }
     for (let left = tries - 1; left > 0 && outcome.kind === 'timed-out'; left -= 1) {
       outcome = await call(assignments);
     }

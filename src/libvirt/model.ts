@@ -2,7 +2,7 @@
  * What the daemon's periodic checks know about the guests in the local libvirt. A reading stays current until libvirt
  * changes the guest's files or restarts. Whatever starts, stops or moves a guest asks libvirt itself.
  */
-import type { Cancel, Clock, Files, Millis } from '#src/base/ports.ts';
+import type { Clock, Files, Millis } from '#src/base/ports.ts';
 import { createGuestFiles, type GuestFiles } from './guest-files.ts';
 import { type GuestReading, readGuest } from './read-guest.ts';
 import type { Answer, Virsh } from './virsh.ts';
@@ -19,6 +19,8 @@ export interface LibvirtModel extends GuestFiles {
   current(virsh: Virsh, guest: string): Promise<Reading>;
   /** Asks libvirt, for a decision or before a change. The next call of `current` does so too. */
   fresh(virsh: Virsh, guest: string): Promise<Reading>;
+  /** Returns a client that discards the guest's last reading when it defines the guest. */
+  changing(virsh: Virsh, guest: string): Virsh;
   /** Discards the guest's last reading. */
   forget(guest: string): void;
   /** Whether `virsh managedsave` has left a memory image of the guest. */
@@ -26,7 +28,7 @@ export interface LibvirtModel extends GuestFiles {
   /** Any reading of the QEMU guests that is younger than this is still current. */
   validAge(): Millis;
   /** `changed` is called as soon as libvirt has stored a change of a running guest, such as a snapshot or a block job. */
-  listen(changed: (guest: string) => void): Cancel;
+  listen(changed: (guest: string) => void): void;
 }
 
 export interface LibvirtModelPorts {
@@ -88,6 +90,10 @@ export function createLibvirtModel({ clock, files }: LibvirtModelPorts): Libvirt
       if (reading.found.kind === 'known' && digest !== '') known.set(guest, { at, digest, reading });
       return reading;
     },
+    changing: (virsh, guest) => (args, input) => {
+      if (args[0] === 'define') known.delete(guest);
+      return virsh(args, input);
+    },
     forget: (guest) => void known.delete(guest),
     async isSaved(virsh, guest) {
       const answer = await listSaved(virsh);
@@ -99,9 +105,6 @@ export function createLibvirtModel({ clock, files }: LibvirtModelPorts): Libvirt
         ? Math.min(COMPLETE_MS, now - checked.changedAt - READING_MS)
         : 0;
     },
-    listen(changed) {
-      listeners.add(changed);
-      return () => void listeners.delete(changed);
-    },
+    listen: (changed) => void listeners.add(changed),
   };
 }

@@ -96,6 +96,13 @@ test.each([
   expect(model.validAge()).toBeLessThanOrEqual(0);
 });
 
+test("this node's own definition is read before the files are checked, so that the previous one is no edit", async () => {
+  const { state, model, virsh, memoryOf } = await host();
+  state.memory = 2;
+  await model.changing(virsh, 'g1')(['define', '/dev/stdin']);
+  expect(await memoryOf()).toBe(2);
+});
+
 test('a libvirt that does not respond is not hidden by an earlier reading', async () => {
   const { state, memoryOf } = await host();
   state.isUp = false;

@@ -101,7 +101,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
         service,
         resource: { attributes },
       } = kept;
-      const virsh = await libvirtOf(deps.ports, attributes);
+      const virsh = model.changing(await libvirtOf(deps.ports, attributes), guest);
       const entry = serviceEntry(deps.ledger(), service);
       const isElsewhere = runsElsewhere(entry, deps.self);
       const hasFile = (attributes['xmlfile'] ?? '') !== '' || (attributes['path'] ?? '') !== '';

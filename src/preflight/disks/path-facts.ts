@@ -1,4 +1,4 @@
-/** Finds what paths refer to. Except for block devices, a child process does that, because their storage may hang. */
+/** Finds what paths refer to. Except for block devices in /dev, a child process does that, because their storage may hang. */
 import type { Commands, Files, Millis } from '#src/base/ports.ts';
 import { runScript } from '#src/libvirt/shell.ts';
 

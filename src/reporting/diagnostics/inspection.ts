@@ -83,9 +83,15 @@ export function createInspection<Facts>(
     due = now + Math.min(rules.interval, isComplete ? Infinity : HUNG_MS, ...retries);
   }
 
-  async function run(isRequested: boolean): ReturnType<Inspection<Facts>['run']> {
+  function run(isRequested: boolean): ReturnType<Inspection<Facts>['run']> {
+    if (isRequested || rules.extension === undefined) return inspect(isRequested, limit);
+    // The other inspections do not wait for the extension.
+    due = clock.now() + limit + rules.extension;
+    return waitAtMost(clock, limit, inspect(false, limit + rules.extension));
+  }
+
+  async function inspect(isRequested: boolean, within: Millis): ReturnType<Inspection<Facts>['run']> {
     const mine = ++started;
-    const within = limit + (isRequested ? 0 : (rules.extension ?? 0));
     const result = await waitAtMost(clock, within, Promise.all([rules.read(isRequested)]));
     const facts = result?.[0];
     const errors =

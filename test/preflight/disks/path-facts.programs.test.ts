@@ -6,7 +6,7 @@ import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
 import { examinePaths, type PathFacts } from '#src/preflight/disks/path-facts.ts';
 
-const [own, other] = [mkdtempSync('/tmp/picket-paths-'), mkdtempSync('/var/tmp/picket-paths-')];
+const [own, other] = [mkdtempSync('/dev/shm/picket-paths-'), mkdtempSync('/tmp/picket-paths-')];
 afterAll(() => {
   for (const directory of [own, other]) rmSync(directory, { recursive: true });
 });
