@@ -6,6 +6,7 @@ import type { Baseline } from '#src/cluster/guests/baselines.ts';
 import { disksInUse, followAttachedDisks, syncDefinition } from '#src/cluster/guests/sync-definition.ts';
 import { syncGuest } from '#src/cluster/guests/sync-guest.ts';
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
+import { createLibvirtModel } from '#src/libvirt/model.ts';
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { scriptLibvirt } from '#test/agents/vm/scripted-libvirt.ts';
 import { entry } from '#test/resources/service-samples.ts';
@@ -18,6 +19,7 @@ test('the snapshots of a guest that was undefined here are no longer treated as 
     guest: 'g',
     purpose: 'poll',
     ports: operation.ports,
+    model: createLibvirtModel(operation.ports),
     virsh: await libvirtOf(operation.ports, operation.resource.attributes),
     ledger: () => new Map(),
     baselines: {
@@ -43,6 +45,7 @@ async function syncRunning(records: Record<string, object>, more: object) {
     service: 'vm:g',
     purpose: 'flush',
     ports: operation.ports,
+    model: createLibvirtModel(operation.ports),
     virsh: await libvirtOf(operation.ports, operation.resource.attributes),
     ledger: () => new Map(Object.entries(records).map(([key, value]) => [key, { key, value }])),
     baselines: {

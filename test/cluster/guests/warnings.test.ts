@@ -30,7 +30,7 @@ async function warningsOn(nodeName: string, definition: string, live?: string): 
         [guestKey('g'), { value: { digest: 'd', by: 'n1' } }],
         [guestKey('g', 'usage'), { value: { by: 'n1', since: 0, disks: USED, consoles: [] } }],
       ]),
-    virsh: async () => ({ kind: 'done', stdout: '' }),
+    model: { isSaved: async () => false },
     ports: { files: { stat: async () => undefined } },
     baselines: { replacedPath: () => '' },
   };
