@@ -1,8 +1,10 @@
 /** Routine work on the recommended setup. It must pass with DRBD 8.4, and with DRBD 9 (PICKET_LAB_MODULES). */
 import { writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import { domainXml } from '#test/lab/guest/guest.ts';
 import { asOperator, consoleOf, nextTick } from './bare-hosts.ts';
+import { statusWhen } from './cluster.ts';
 import { peerOf } from './scenarios.ts';
 import { defineStorageScenarios } from './storage-scenarios.ts';
 
@@ -21,10 +23,15 @@ test('the replication moves to another link', () =>
     expect(await run('drbdsetup show web0')).toContain(fixture.lab.address('n1', 'lan0'));
   }));
 
+const isSettled = ({ view, readiness }: StatusDocument) =>
+  view?.members.length === 2 && readiness?.state !== 'checking';
+
 test('both hosts reboot in turn, and attach their disks again', () =>
   withoutHarm(async () => {
     for (const node of fixture.lab.nodes) {
       const boot = await fixture.lab.reach(node);
+      // An emulated host is so busy after its boot that it may miss a view.
+      await statusWhen(fixture.lab, peerOf(node), 'a settled pair', isSettled);
       await run(`picket reboot ${node} --timeout 15m`, peerOf(node));
       await fixture.lab.reach(node, boot);
     }
