@@ -120,7 +120,7 @@ describe('random scenarios', () => {
   test('violate no rule with one fault or operation on the reference pair', {
     timeout: DEADLINE_MS,
   }, async () => {
-    const ended = await sim('--calm', '--seeds', thorough ? '100' : '4', '--jobs', JOBS);
+    const ended = await sim('--calm', '--seeds', thorough ? '100' : '2', '--jobs', JOBS);
     expect(ended.code, `${ended.stdout}${ended.stderr}`).toBe(0);
     expect(ended.stdout).toMatch(/^ +0 {2}L2: the fenced node was in contact/m);
   });

@@ -146,7 +146,7 @@ const SITUATIONS: readonly (readonly [string, readonly string[]])[] = [
   ],
 ];
 
-test.each(sample(SITUATIONS, 4))(
+test.each(sample(SITUATIONS, 8))(
   '"%s" needs the exemptions %j',
   { timeout: 600_000 },
   async (text, exemptions) => {

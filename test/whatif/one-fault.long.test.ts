@@ -84,7 +84,7 @@ test('the table has every fault', () => {
   expect(FAULTS.filter(({ name }) => !(name in EVENTS))).toEqual([]);
 });
 
-test.each(sample(PREDICTABLE, 3))('$name', async (fault) => {
+test.each(sample(PREDICTABLE, 6))('$name', async (fault) => {
   const { services, story } = await predict(
     realXml(fault.needs ?? {}),
     EVENTS[fault.name] ?? ['missing events'],

@@ -7,7 +7,7 @@ import { assembleGuest, domainXml, guestDisk } from '#test/lab/guest/guest.ts';
 import { addDisk } from '#test/lab/libvirt.ts';
 import { initCluster, installLibvirtAndSsh, wireHosts } from '#test/lab/pair/namespace-hosts.ts';
 import { createSystemdHosts, type SystemdHosts } from '#test/lab/systemd-hosts.ts';
-import { ifThorough, thorough } from '#test/runner/full-length.ts';
+import { ifThorough } from '#test/runner/full-length.ts';
 import { missing } from './hosts.ts';
 
 const GUESTS = ['db', 'web'];
@@ -134,7 +134,8 @@ const runs = async (node: string): Promise<readonly string[]> => {
   return (await readFile(`${nas()}/old-runs`, 'utf8')).trim().split('\n');
 };
 
-always(
+// The next two tests continue with this schedule.
+labTest(
   'a schedule of 0.3.0 runs during the upgrade, and then moves to cluster.xml',
   { timeout: 300_000 },
   async () => {
@@ -179,10 +180,6 @@ always(
       Array(2).fill('/etc/picket/backup.env.migrated'),
     );
     await expect.poll(warnings, POLL).toEqual([]);
-    // The next two tests continue with this schedule.
-    if (thorough) return;
-    await edit('s/ backup="no"//');
-    await removeSchedule();
   },
 );
 
