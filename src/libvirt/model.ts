@@ -46,7 +46,7 @@ interface Known {
 const COMPLETE_MS: Millis = 5 * 60_000;
 /** The guests are checked together, and share one list within this time. */
 const SHARED_MS: Millis = 1_000;
-/** The files are checked once per second, unless this node has no guests or is no member. */
+/** The files are checked once per second, unless this node has no guests or is not a member. */
 const UNCHECKED_MS: Millis = 3_000;
 /** A reading of all guests that has ended this long after a change is assumed to have begun after it. */
 const READING_MS: Millis = 20_000;
