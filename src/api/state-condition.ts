@@ -1,8 +1,9 @@
 /** Creates a condition of the kind `state`. */
 import type { ReadinessCause } from '#src/api/types/readiness.ts';
+import type { Facts } from '#src/conditions/fault.ts';
 import { STATES, type StateCode } from '#src/conditions/states.ts';
 import type { Step } from '#src/conditions/step.ts';
-import type { Condition, Facts } from '#src/conditions/types.ts';
+import type { Condition } from '#src/conditions/types.ts';
 
 export interface State extends Condition {
   /** The reasons for `failover.not-ready` that no other condition reports. The status JSON omits them. */

@@ -4,10 +4,11 @@
  */
 import type { Millis } from '#src/base/ports.ts';
 import { advise, alternatives, capitalized, joined } from './advise.ts';
+import type { Facts } from './fault.ts';
 import type { REPORTED_WAITS } from './reported-waits.ts';
 import type { REPORTED_WARNINGS } from './reported-warnings.ts';
 import type { StateCode } from './states.ts';
-import type { Condition, Definition, Ending, Facts, TextFields, Wait } from './types.ts';
+import type { Condition, Definition, Ending, TextFields, Wait } from './types.ts';
 import { WAITS } from './waits.ts';
 import { WARNINGS } from './warnings.ts';
 

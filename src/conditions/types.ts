@@ -1,52 +1,18 @@
 /** A condition is a warning, a wait or a state. The catalogs (warnings.ts, waits.ts and states.ts) define each code. */
 import type { Millis } from '#src/base/ports.ts';
 import type { Advice } from './advise.ts';
+import type { Facts, Fault } from './fault.ts';
 import type { AREAS } from './kinds.ts';
 import type { Step } from './step.ts';
 
 export type Area = (typeof AREAS)[number];
 
-/** The facts that appear in the status JSON. Any other fact of a code is only used to render its text. */
-export interface Facts {
-  /** The node that the condition is about. */
-  readonly node?: string | undefined;
-  /** Other nodes that are involved or waited for. */
-  readonly nodes?: readonly string[] | undefined;
-  /** The nodes that are outside the view but still send heartbeats. */
-  readonly alive?: readonly string[] | undefined;
-  /** The missing node cannot be running a service, so it delays none. */
-  readonly idle?: boolean | undefined;
-  readonly service?: string | undefined;
-  readonly resource?: string | undefined;
-  readonly link?: string | undefined;
-  /** Label of a fence device. */
-  readonly device?: string | undefined;
-  /** The fence device reported a live node as off. */
-  readonly distrusted?: boolean | undefined;
-  /** No backup run has failed, but a stored backup is damaged or missing. */
-  readonly onlyDamage?: boolean | undefined;
-  /** The underlying error or reason. */
-  readonly cause?: string | undefined;
-  /** Wall-clock ms. Every wait has it. */
-  readonly since?: Millis | undefined;
-  /** When a wait ends automatically, wall-clock ms; null or absent if it has no deadline. */
-  readonly until?: Millis | null | undefined;
-  /** At `until`, a failed operation is retried and may fail again. */
-  readonly retries?: boolean | undefined;
-}
-
-export interface Condition extends Facts {
-  /** Stable identifier, such as `fence.device-failed`. A newer daemon may report codes that this version does not define. */
-  readonly code: string;
+/** A fault in the status. The catalog classifies it, and renders its texts from its facts. */
+export interface Condition extends Omit<Fault, 'fix' | 'stops' | 'unknown'> {
   readonly kind: 'warning' | 'wait' | 'state';
-  /** `error`: something is wrong now, or will be at the next failure. `info`: a wait that normally ends automatically. */
-  readonly severity: 'error' | 'warning' | 'info';
   readonly area: Area;
-  /** The entry in `warnings`, or the `what` of the entry in `waits`. */
-  readonly text: string;
   /** The text without its remedy; absent if the text has none. */
   readonly summary?: string;
-  /** All proposed commands. */
   readonly steps: readonly Step[];
   /** The command to run first, if that is not one of `steps`. */
   readonly action?: Step;

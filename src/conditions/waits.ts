@@ -1,5 +1,6 @@
 /** The waits that the core creates: each code with its severity, area, text and the ways in which it ends. */
 import { type Advice, advise, joined } from './advise.ts';
+import type { Facts } from './fault.ts';
 import { by, firstOf, listed, times } from './format.ts';
 import { confirmDown, picket, startDaemon } from './picket.ts';
 import {
@@ -10,7 +11,7 @@ import {
   START_WITNESS,
   toRun,
 } from './remedies.ts';
-import type { Definition, Ending, Facts, Named, Wording } from './types.ts';
+import type { Definition, Ending, Named, Wording } from './types.ts';
 
 export type Nodes = { readonly nodes: readonly string[] };
 /** `subject` is the name of the node, or `this node`. */

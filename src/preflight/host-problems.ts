@@ -3,12 +3,13 @@
  * (reporting/diagnostics/host-watch.ts). `picket doctor` prints all of them, also without a daemon.
  */
 import type { HostFacts } from '#src/api/types/host-facts.ts';
+import type { Facts } from '#src/conditions/fault.ts';
 import { listed } from '#src/conditions/format.ts';
 import { condition } from '#src/conditions/full-catalog.ts';
 import type { HostFaultCode } from '#src/conditions/host-faults.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { run, type Step } from '#src/conditions/step.ts';
-import type { Area, Condition, Facts } from '#src/conditions/types.ts';
+import type { Area, Condition } from '#src/conditions/types.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 
 export interface HostProblem extends Condition {
