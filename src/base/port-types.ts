@@ -119,6 +119,8 @@ export interface Command {
   readonly timeout: Millis;
   /** Set if the program never leaves a process behind, so that its output need not be watched after it exits. */
   readonly childless?: true;
+  /** Replaces OUTPUT_LIMIT for standard output, and may be up to 16 times as large. */
+  readonly outputLimit?: number;
   /**
    * Names the repetitions of a command. While several of them cannot be killed, another one waits for them until its
    * `timeout`, and is rarely started. They would otherwise accumulate.

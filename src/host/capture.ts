@@ -13,8 +13,8 @@ import { CUT_RUNNING_ABOVE, createOutputKeeper, cutAbove, type OutputFile } from
 
 export interface Capture {
   readonly fd: number;
-  /** Returns the output. Beyond OUTPUT_LIMIT bytes, only the beginning and the end are kept. */
-  text(): string;
+  /** Returns the output. Beyond `limit` bytes (OUTPUT_LIMIT), only the beginning and the end are kept. */
+  text(limit?: number): string;
 }
 
 export interface Output {
@@ -42,7 +42,7 @@ export function openOutput(): Output {
     const file = openFile(directory);
     files.push(file);
     keeper.reserve(file);
-    return { fd: file.fd, text: () => readText(file.fd) };
+    return { fd: file.fd, text: (limit) => readText(file.fd, limit) };
   };
   const begin = (): void => {
     for (const file of files) keeper.add(file);
@@ -88,11 +88,11 @@ function openFile(directory: string, prefix = 'picket'): OutputFile {
   return { fd, name };
 }
 
-function readText(fd: number): string {
+function readText(fd: number, limit = OUTPUT_LIMIT): string {
   const { size } = fstatSync(fd);
   if (size === 0) return '';
-  if (size <= OUTPUT_LIMIT) return readPart(fd, 0, size);
-  const half = OUTPUT_LIMIT / 2;
+  if (size <= limit) return readPart(fd, 0, size);
+  const half = limit / 2;
   const mark = '\n[... cut ...]\n';
   return readPart(fd, 0, half - mark.length) + mark + readPart(fd, size - half, half);
 }

@@ -84,7 +84,7 @@ async function run(spawn: Spawn, command: Command, cancel?: AbortSignal): Promis
   output.begin();
   try {
     const end = await awaitEnd(child, command, cancel);
-    const [stdout, stderr] = [output.stdout.text(), output.stderr.text()];
+    const [stdout, stderr] = [output.stdout.text(command.outputLimit), output.stderr.text()];
     if (command.childless && end.kind === 'exited') output.discard();
     const error = end.kind === 'exited' ? launchError(end.code, stderr) : undefined;
     if (error !== undefined) return failedToStart(notStarted(command, error, stderr));

@@ -78,7 +78,7 @@ export interface PartContext
 }
 
 /** A part is created again after a fault, so it can start at any time in the life of the daemon. */
-export interface Part<Name extends PartName> extends Omit<Monitor, 'peerChanged' | 'waits'> {
+export interface Part<Name extends PartName> extends Omit<Monitor, 'peerChanged' | 'heard' | 'waits'> {
   readonly methods: Methods<Name>;
   /** Unlike `warnings`, these are not published to the other members. */
   localWarnings?(): readonly Condition[];

@@ -22,6 +22,7 @@ export function guardMonitor(guard: Guard, monitor: Monitor): Required<Monitor> 
     reloaded: guard(monitor.reloaded ?? skip, skip),
     follow: guard(monitor.follow ?? skip, skip),
     peerChanged: guard(monitor.peerChanged ?? skip, skip),
+    heard: guard(monitor.heard ?? skip, skip),
     viewEnded: guard(monitor.viewEnded ?? skip, skip),
     warnings: guard(monitor.warnings ?? none, none),
     waits: guard(monitor.waits ?? none, none),

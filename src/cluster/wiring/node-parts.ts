@@ -182,7 +182,10 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       hasPeerKeys: (keeper) =>
         quorum.isUpgraded() && !hasMissedUpgrade({ config: config(), ledger: context.ledger() }, keeper),
       recordedOff: (peer) => refutation.recordedOff(peer),
-      heard: (heartbeat) => refutation.heard(heartbeat),
+      heard(heartbeat) {
+        refutation.heard(heartbeat);
+        watches.heard(heartbeat);
+      },
       barred: (peer, as) =>
         whyBarred(peer, operators, hooks.coordinator()?.fences, membership, watches.loops, refutation, as) ??
         (isUnanswered(peer) ? 'waiting for its watchdog to reset it' : undefined),
