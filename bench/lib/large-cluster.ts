@@ -4,7 +4,7 @@ import { checksum } from '#src/base/checksum.ts';
 import type { Commands } from '#src/base/ports.ts';
 import { createConfigStore } from '#src/cluster/base/config-store.ts';
 import { createEventLog, type EventLog } from '#src/cluster/base/event-log.ts';
-import { trialsKey } from '#src/cluster/ledger/trial-records.ts';
+import { TRIALS } from '#src/cluster/ledger/trial-records.ts';
 import { Node } from '#src/cluster/node.ts';
 import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
@@ -99,7 +99,7 @@ export async function startNode(self: NodeConfig, root: string): Promise<{ node:
   const store = createLedgerStore(files, createDurableDirectory(files, directory), log);
   const { state } = await store.load();
   const records = (self.id === 1 ? config.nodes : []).map(({ id }) => ({
-    key: trialsKey(id),
+    key: TRIALS.key(id),
     stamp: { epoch: { number: 0, proposer: 1, incarnation: incarnationOf(1) }, version: 1 },
     value: {
       incarnation: incarnationOf(id),

@@ -1,7 +1,7 @@
 /** IPMI and Redfish reach the same BMC, so a reason to distrust one of them also applies to the other. */
 import { expect, test } from 'vitest';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
-import { devicesKey } from '#src/cluster/ledger/device-records.ts';
+import { DEVICES as DEVICE_FAULTS } from '#src/cluster/ledger/device-records.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { outagesOf } from '#src/fencing/agents/outages.ts';
 import { responsiveFirst } from '#src/fencing/method-order.ts';
@@ -70,7 +70,7 @@ test.each([
   const faults = [{ node: 'n2', device: label, since: 0, why: '', saysOff: true }];
   const ledger = new Map([
     [nodeKey(1), { value: { standing: 'member' } }],
-    [devicesKey(1), { value: { faults } }],
+    [DEVICE_FAULTS.key(1), { value: { faults } }],
   ]) as unknown as Ledger;
   const doubted = Object.values(DEVICES).filter(doubtedDevices([reporter, target], ledger, target));
   expect(doubted.map(({ name }) => name)).toEqual(names);

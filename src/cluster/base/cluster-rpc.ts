@@ -1,7 +1,7 @@
 /** Requests between the coordinator and the members of a view. Implemented in src/cluster/calls/transport.ts. */
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/base/ports.ts';
-import type { Member, NodeId, View } from '#src/membership/types.ts';
+import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 import type { Operation } from '#src/wire/frame-types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import type { CallError } from './call-error.ts';
@@ -9,6 +9,11 @@ import type { ArgumentOf, CallTo, ReplyOf } from './calls.ts';
 
 export type FenceOrder = Extract<Request, { type: 'fence' }>;
 export type ReportRequest = Extract<Request, { type: 'report' }>;
+
+/** Encodes a fact as a report. The protocol has no message for facts, so the key takes the place of a service ID. */
+export function factReport(epoch: Epoch, key: string, fact: unknown): ReportRequest {
+  return { type: 'report', epoch, service: key, resource: '', reason: JSON.stringify(fact) };
+}
 
 /** Outcome of a command sent to a member. */
 export type Performed =

@@ -2,23 +2,16 @@
  * The facts and notices that travel in a `report` request, and what their receiver does with them. The protocol has
  * no message for them, so the key takes the place of a service ID, and the value is in `reason`.
  */
+
 import { number, object, type Schema, text } from '#src/api/types/schema.ts';
-import { type MigrationProgressStatus, nodeMemory, progressFields } from '#src/api/types/shared-status.ts';
+import { type MigrationProgressStatus, progressFields } from '#src/api/types/shared-status.ts';
 import { parseJson } from '#src/base/json.ts';
 import type { ReportRequest } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { invalidPath } from '#src/cluster/base/validation.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
-import { DevicesRecord, devicesKey, devicesRecord } from '#src/cluster/ledger/device-records.ts';
-import { CopyRecords, drbdKey } from '#src/cluster/ledger/drbd-records.ts';
-import { FitnessRecord, fitnessKey, fitnessRecord } from '#src/cluster/ledger/fitness-records.ts';
 import { guestKey, PARTS, TextReport, UsageRecord } from '#src/cluster/ledger/guest-records.ts';
-import { HealthRecord, healthKey } from '#src/cluster/ledger/health-records.ts';
-import { memoryKey } from '#src/cluster/ledger/memory-records.ts';
-import { PrerequisiteRecord, prerequisitesKey } from '#src/cluster/ledger/prerequisite-records.ts';
-import { TrialsRecord, trialsKey } from '#src/cluster/ledger/trial-records.ts';
-import { WarningsRecord, warningsKey, warningsRecord } from '#src/cluster/ledger/warning-records.ts';
-import { WatchdogTerms, watchdogKey } from '#src/cluster/ledger/watchdog-terms.ts';
+import { FACTS } from '#src/cluster/ledger/published-facts.ts';
 import { LOCKSPACES_KEY } from '#src/cluster/lockspaces/manager.ts';
 import { FORCED_OFF_PREFIX } from '#src/cluster/services/forced-off-reports.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
@@ -54,7 +47,7 @@ const kind = <T>(key: string, schema: Schema<T>, handle: Kind<T>['handle']): Kin
   handle,
 });
 
-/** The reports that this node accepts from `node`, which may publish facts only about itself (ledger/publisher.ts). */
+/** The reports that this node accepts from `node`, which may publish facts only about itself (base/publisher.ts). */
 export function reportKinds(
   deps: ReportDeps,
   node: NodeId,
@@ -63,21 +56,11 @@ export function reportKinds(
   const progress = kind(PROGRESS_PREFIX, object(progressFields), (value, id) => deps.onProgress(id, value));
   if (coordinator === undefined) return [progress];
   const { facts, services } = coordinator;
-  const stored = <T>(key: string, schema: Schema<T>, limit = (value: T): T => value): Kind =>
-    kind(key, schema, (value) => facts.store(key, limit(value)));
   const ofGuest = (prefix: string, schema: Schema<TextReport | UsageRecord>): Kind =>
     kind(prefix, schema, (value, guest) => deps.onGuestReport(prefix + guest, value));
   return [
     progress,
-    kind(healthKey(node), HealthRecord, (record) => facts.health(node, record)),
-    kind(prerequisitesKey(node), PrerequisiteRecord, (record) => facts.prerequisites(node, record)),
-    kind(memoryKey(node), nodeMemory, (record) => facts.memory(node, record)),
-    stored(devicesKey(node), DevicesRecord, (one) => devicesRecord(one.faults, one.slowMs, one.latencies)),
-    stored(watchdogKey(node), WatchdogTerms),
-    stored(drbdKey(node), CopyRecords),
-    stored(warningsKey(node), WarningsRecord, ({ warnings }) => warningsRecord(warnings)),
-    stored(fitnessKey(node), FitnessRecord, (one) => fitnessRecord(one.boot, Object.entries(one.services))),
-    stored(trialsKey(node), TrialsRecord),
+    ...FACTS.map((fact) => kind(fact.key(node), fact.schema, (value) => facts.store(fact, node, value))),
     ...PARTS.map((part) => ofGuest(guestKey('', part), TextReport)),
     ofGuest(guestKey('', 'usage'), UsageRecord),
     kind(LOCKSPACES_KEY, PLAIN_TEXT, deps.onLockspacesReport),

@@ -259,7 +259,7 @@ export function keepOff({ coordinator, ledger }: NodeCommandsDeps, node: NodeId)
   if (coordinator()?.fences.leaveOff(node) === true) return true;
   const last = nodeRecord(ledger(), node).standing === 'fenced' ? lastFenceFacts(ledger(), node) : undefined;
   if (last?.record.state === 'fenced')
-    coordinator()?.facts.store(fenceKey(last.id), { ...last.record, leftOff: true, staysOff: true });
+    void coordinator()?.store(fenceKey(last.id), { ...last.record, leftOff: true, staysOff: true });
   return false;
 }
 

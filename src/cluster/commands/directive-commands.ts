@@ -10,6 +10,7 @@ import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts'
 import { type ArgumentOf, FORWARD_MS } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
+import { letInKey } from '#src/cluster/fencing/fence-loop.ts';
 import type { LoopGuard } from '#src/cluster/fencing/loop-guard.ts';
 import {
   type DirectiveRecord,
@@ -108,7 +109,7 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
   }
 
   async function online(
-    { directives, letIn, rebooting, returns, view }: Coordinator,
+    { directives, store, rebooting, returns, view }: Coordinator,
     { id, name }: NodeConfig,
     directiveRecord: DirectiveRecord,
     stay: boolean,
@@ -126,7 +127,7 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
       return result('FAIL', `${name} is already leaving to reboot; ${back}`);
     }
     const invitation = deps.loops().invite(id, directiveRecord.who);
-    if (invitation !== undefined && !(await letIn(id, invitation))) return viewChanged();
+    if (invitation !== undefined && !(await store(letInKey(id), invitation))) return viewChanged();
     const updates = [standbyKey(id), rebootKey(id)].map((key) => directives.issue(key, directiveRecord));
     const committed = await Promise.all(updates.map((response) => response.committed));
     // The drain may have moved another service while the directives were being stored.

@@ -1,18 +1,15 @@
 /** This node's duties as coordinator of one view: fence lost nodes, then run the services. Discarded with the view. */
+
 import type { Cancel } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ConfigCoordinator } from '#src/cluster/config/coordinator.ts';
 import { createRepairCheck } from '#src/cluster/coordinator/repairs.ts';
-import { letInKey } from '#src/cluster/fencing/fence-loop.ts';
-import { type ClusterHealth, createClusterHealth } from '#src/cluster/health/cluster-health.ts';
-import { type ClusterMemory, createClusterMemory } from '#src/cluster/health/cluster-memory.ts';
-import {
-  type ClusterPrerequisites,
-  createClusterPrerequisites,
-} from '#src/cluster/health/cluster-prerequisites.ts';
+import { createClusterHealth } from '#src/cluster/health/cluster-health.ts';
+import { createClusterMemory } from '#src/cluster/health/cluster-memory.ts';
+import { createClusterPrerequisites } from '#src/cluster/health/cluster-prerequisites.ts';
+import { createMemberFacts, type MemberFacts } from '#src/cluster/health/member-facts.ts';
 import { whyCopiesDiffer } from '#src/cluster/ledger/difference-records.ts';
 import { createDirectives } from '#src/cluster/ledger/directives.ts';
-import type { LetIn } from '#src/cluster/ledger/fence-record.ts';
 import { whyCannotStart } from '#src/cluster/ledger/fitness-records.ts';
 import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
 import { isIdle } from '#src/cluster/ledger/idle-nodes.ts';
@@ -72,21 +69,15 @@ export interface CoordinatorDeps
 export interface Coordinator extends CoordinatorParts {
   /** Sends a service command to a member; see ClusterRpc.order. */
   readonly perform: CoordinatorDeps['perform'];
-  /** Receives the facts that members publish about themselves; see calls/reports.ts. */
-  readonly facts: {
-    readonly health: ClusterHealth['onReport'];
-    readonly prerequisites: ClusterPrerequisites['onReport'];
-    readonly memory: ClusterMemory['onReport'];
-    store(key: string, fact: unknown): void;
-    /** Must be called when the known differences between DRBD copies have changed. */
-    differencesChanged(): void;
-  };
+  readonly facts: Pick<MemberFacts, 'store'>;
+  /** Resolves with whether the record was committed. */
+  store(key: string, value: unknown): Promise<boolean>;
+  /** Must be called when the known differences between DRBD copies have changed. */
+  differencesChanged(): void;
   /** The name of a lost node whose fence has been postponed. See sparing.ts. */
   spared(): string | undefined;
   /** Why no optional move may begin now. */
   movesBlocked(): string | undefined;
-  /** Admits a node that a fence loop excludes, on an operator's request. Resolves with whether that was committed. */
-  letIn(node: NodeId, directive: LetIn): Promise<boolean>;
   /** Stops this view's work. Resolves when all of its fence agents have exited. */
   stop(): Promise<void>;
 }
@@ -168,10 +159,10 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
 
   const directives = createDirectives({ ledger, submit: deps.submit, changed: () => restricted() });
 
-  const forFacts = { ...deps, changed: factsChanged };
-  const health = createClusterHealth(forFacts);
-  const prerequisites = createClusterPrerequisites(forFacts);
-  const memory = createClusterMemory(forFacts);
+  const facts = createMemberFacts({ ...deps, changed: factsChanged });
+  const health = createClusterHealth(deps, facts);
+  const prerequisites = createClusterPrerequisites(deps, facts);
+  const memory = createClusterMemory(deps, facts);
 
   const shutdown: ShutdownCoordinator = createShutdownCoordinator({
     ...deps,
@@ -324,9 +315,9 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     if (!stopped) checkRepairs();
   }
 
-  function factsChanged(): void {
+  function factsChanged(affectsPlacement: boolean): void {
     retryRepaired();
-    services.evaluate();
+    if (affectsPlacement) services.evaluate();
   }
 
   function changed(): void {
@@ -368,21 +359,16 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     fences,
     services,
     perform: deps.perform,
-    facts: {
-      health: health.onReport,
-      prerequisites: prerequisites.onReport,
-      memory: memory.onReport,
-      store: (key, fact) => void deps.submit(new Map([[key, fact]])).then(retryRepaired),
-      differencesChanged() {
-        if (!stopped) restricted();
-      },
+    facts,
+    store: (key, value) => deps.submit(new Map([[key, value]])),
+    differencesChanged() {
+      if (!stopped) restricted();
     },
     directives,
     drain,
     returns,
     rebooting,
     shutdown,
-    letIn: (node, directive) => deps.submit(new Map([[letInKey(node), directive]])),
     annotate: (result) =>
       partitionWarning(result, { config: config(), view, quorum: verdict(), lost: fences.lost() }),
     quorum: verdict,
@@ -408,9 +394,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       stopped = true;
       again();
       services.stop();
-      health.stop();
-      prerequisites.stop();
-      memory.stop();
+      facts.stop();
       drain.stop();
       returns.stop();
       rebooting.stop();

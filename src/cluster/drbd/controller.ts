@@ -60,7 +60,7 @@ export interface DrbdControllerDeps
     Pick<OpenCallsDeps, 'suspect'>,
     Pick<CallRunnerDeps, 'readsOn' | 'nextChange' | 'hasTimedOut'>,
     Pick<LivePeerDeps, 'cutOff' | 'checkDevices'>,
-    Pick<CopyTrackerDeps, 'boot' | 'sendReport' | 'unready' | 'overdueAt'>,
+    Pick<CopyTrackerDeps, 'boot' | 'publisher' | 'unready' | 'overdueAt'>,
     Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership' | 'emit'> {
   readonly self: { readonly id: NodeId; readonly name: string };
   readonly power: () => PowerUp;
@@ -386,7 +386,6 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       provenCopies.stop();
       inSync.stop();
       disks.stop();
-      copies.stop();
       missed.stop();
       for (const call of calls.all()) {
         call.impatient();

@@ -6,13 +6,12 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { lastPossibleFence } from '#src/cluster/fencing/false-fence.ts';
 import {
   areCopiesInvalid,
+  COPIES,
   type CopyRecord,
   copyRecordOf,
   copyRecordsOf,
   type Divergence,
-  drbdKey,
 } from '#src/cluster/ledger/drbd-records.ts';
-import { createPublisher, type SendReport } from '#src/cluster/ledger/publisher.ts';
 import { unopposedBoots } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -43,7 +42,7 @@ import {
 } from './copy-rules.ts';
 import { createCopyWarnings } from './copy-warnings.ts';
 
-export interface CopyTrackerDeps extends Pick<NodeContext, 'clock' | 'membership'> {
+export interface CopyTrackerDeps extends Pick<NodeContext, 'clock' | 'membership' | 'publisher'> {
   readonly self: { readonly id: NodeId; readonly name: string };
   readonly boot: string;
   readonly config: () => ClusterConfig;
@@ -53,7 +52,6 @@ export interface CopyTrackerDeps extends Pick<NodeContext, 'clock' | 'membership
   readonly unready: ServicePrerequisites['unready'];
   /** See StalledCopies. */
   readonly isObsolete?: (resource: string) => boolean;
-  readonly sendReport: SendReport;
   /** See WatchdogController.overdueAt. */
   readonly overdueAt: () => Millis | undefined;
   /** Resolves at the next ledger change, or after `longest` ms. */
@@ -102,7 +100,6 @@ export interface CopyTracker {
   isAhead(resource: string): boolean;
   copiesOf(resource: string): Copies;
   warnings(): readonly Condition[];
-  stop(): void;
 }
 
 const STORE_MS: Millis = 20_000;
@@ -135,16 +132,9 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
   const fencesBeforeSync = new Map<string, ReadonlySet<string>>();
   const stored = (resource: string): CopyRecord | undefined =>
     copyRecordOf(committedLedger(agreement()), self.id, resource);
-  const publisher = createPublisher({
-    key: drbdKey(self.id),
-    fact: () => (records.size === 0 ? undefined : Object.fromEntries(records)),
-    isStored: (fact) =>
-      !areCopiesInvalid(agreement().ledger, self.id) &&
-      JSON.stringify(fact) === JSON.stringify(copyRecordsOf(agreement().ledger, self.id)),
-    epoch: () => agreement().activeView?.epoch,
-    sendReport: deps.sendReport,
-    clock,
-  });
+  const published = deps.publisher.add(COPIES, () =>
+    records.size === 0 ? undefined : Object.fromEntries(records),
+  );
 
   const unusable = createCopyWarnings({
     self: self.id,
@@ -225,7 +215,7 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       if (record !== undefined && diverged !== undefined) records.set(name, { ...record, diverged });
       lastStates.set(name, replica);
     }
-    publisher.follow();
+    published.update();
     unusable.follow();
   }
 
@@ -279,7 +269,7 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
         resource,
         missingOn === undefined ? choose(copies, who, since) : created(copies, who, since, missingOn),
       );
-      publisher.follow();
+      published.update();
       return awaitLedger(() => stored(resource)?.diverged?.since === since, STORE_MS);
     },
     withdraw(resource) {
@@ -296,7 +286,7 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       if (record.diverged === undefined) precautions.set(drbd.name, { mark, peers: new Set() });
       for (const peer of peers) precautions.get(drbd.name)?.peers.add(peer);
       records.set(drbd.name, { ...record, diverged: mark });
-      publisher.follow();
+      published.update();
       return stored(drbd.name)?.diverged?.since === mark.since;
     },
     resumed(drbd) {
@@ -319,14 +309,14 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       if (record === undefined || record.diverged !== undefined || lastStates.get(resource)?.peers !== 1)
         return;
       records.set(resource, { ...record, diverged: { since: Math.round(clock.wall()) } });
-      publisher.follow();
+      published.update();
     },
     async bar(resource) {
       const record = records.get(resource);
       if (record === undefined) return false;
       records.set(resource, { ...record, needsComparison: true });
-      publisher.follow();
-      const key = drbdKey(self.id);
+      published.update();
+      const key = COPIES.key(self.id);
       // A change in flight may lift the stored bar of an earlier loss.
       const isSettled = (): boolean =>
         agreement().intendedLedger.get(key) === committedLedger(agreement()).get(key);
@@ -362,6 +352,5 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
         .filter(({ resource }) => !causes.some((one) => one.resource === resource));
       return [...causes, ...others];
     },
-    stop: () => publisher.stop(),
   };
 }

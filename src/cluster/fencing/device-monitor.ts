@@ -1,19 +1,10 @@
 /** Decides when the other nodes' fence devices are checked outside their schedule, and publishes the results. */
-import { sameJson } from '#src/base/json.ts';
-import { type Millis, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Monitor } from '#src/cluster/base/monitor.ts';
 import { createDeviceWatch, type DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
 import { markingLatePeers } from '#src/cluster/fence-devices/late-peers.ts';
 import { testsByFence } from '#src/cluster/fence-devices/tests-by-fence.ts';
-import {
-  deviceFaults,
-  deviceLatencies,
-  devicesKey,
-  devicesRecord,
-  slowDevice,
-} from '#src/cluster/ledger/device-records.ts';
-import { createPublisher } from '#src/cluster/ledger/publisher.ts';
+import { DEVICES, deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { awaitsFence } from '#src/cluster/ledger/records.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -26,11 +17,8 @@ export interface DeviceMonitor extends DeviceWatch, Omit<Monitor, keyof DeviceWa
   suspect(peer: NodeId): void;
 }
 
-const PUBLISH_MS: Millis = 2_000;
-const PUBLISH_POLL_MS: Millis = 50;
-
 export function createDeviceMonitor(deps: NodeContext & { readonly catalog: AgentCatalog }): DeviceMonitor {
-  const { self, clock, config, membership, ledger, epoch, nodeName } = deps;
+  const { self, config, membership, ledger, epoch, nodeName } = deps;
   const lost = new Set<NodeId>();
   const devices = createDeviceWatch({
     ...deps,
@@ -42,20 +30,11 @@ export function createDeviceMonitor(deps: NodeContext & { readonly catalog: Agen
       return state === 'up' ? incarnation && `${incarnation.boot}/${incarnation.count}` : undefined;
     },
     recordedFaults: () => deviceFaults(ledger(), self),
-    changed: () => publisher.follow(),
+    changed: () => published.update(),
   });
-  const publisher = createPublisher({
-    ...deps,
-    key: devicesKey(self),
-    fact() {
-      const faults = devices.faults();
-      const slowMs = devices.slowMs();
-      return faults && devicesRecord(faults, slowMs, devices.latencies());
-    },
-    isStored: ({ faults, slowMs = 0, latencies = [] }) =>
-      slowDevice(ledger(), self) === slowMs &&
-      sameJson(faults, deviceFaults(ledger(), self)) &&
-      sameJson(latencies, deviceLatencies(ledger(), self)),
+  const published = deps.publisher.add(DEVICES, () => {
+    const faults = devices.faults();
+    return faults && { faults, slowMs: devices.slowMs(), latencies: devices.latencies() };
   });
 
   function suspect(peer: NodeId): void {
@@ -78,7 +57,6 @@ export function createDeviceMonitor(deps: NodeContext & { readonly catalog: Agen
         if (awaitsFence(ledger(), node.id)) lost.add(node.id);
         else if (lost.delete(node.id)) devices.tried(node.name, testsByFence(node, self, ledger()));
       }
-      publisher.follow();
     },
     peerChanged({ id, to }) {
       if (to === 'late') suspect(id);
@@ -94,15 +72,8 @@ export function createDeviceMonitor(deps: NodeContext & { readonly catalog: Agen
     },
     async refresh(limit) {
       const silent = await devices.refresh(limit);
-      const isStored = (): boolean =>
-        epoch() === undefined || sameJson(devices.faults() ?? [], deviceFaults(ledger(), self));
-      const until = clock.now() + PUBLISH_MS;
-      while (!isStored() && clock.now() < until) await pause(clock, PUBLISH_POLL_MS);
+      await published.flush();
       return silent;
-    },
-    stop() {
-      devices.stop();
-      publisher.stop();
     },
   };
 }

@@ -3,7 +3,7 @@
  * quick once may be slower in the next fence. Both nodes must compute the same time, so it depends only on the ledger.
  */
 import type { Millis } from '#src/base/ports.ts';
-import { slowDevice } from '#src/cluster/ledger/device-records.ts';
+import { DEVICES } from '#src/cluster/ledger/device-records.ts';
 import { fenceRecords } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { ASSUMED_OFF_MS } from '#src/fencing/race.ts';
@@ -11,7 +11,10 @@ import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 /** The assumed power-off time, or the longest one that the ledger holds for any node. */
 export function offTime({ nodes }: ClusterConfig, ledger: Ledger): Millis {
-  const seen = nodes.flatMap(({ id }) => [...measuredTimes(ledger, id), slowDevice(ledger, id)]);
+  const seen = nodes.flatMap(({ id }) => [
+    ...measuredTimes(ledger, id),
+    DEVICES.read(ledger, id)?.slowMs ?? 0,
+  ]);
   return Math.max(ASSUMED_OFF_MS, ...seen);
 }
 

@@ -63,7 +63,7 @@ import { createTextStore } from './text-store.ts';
 import { createGuestWarnings, type GuestWarningsDeps } from './warnings.ts';
 
 export interface GuestManagerDeps
-  extends Pick<NodeContext, 'config' | 'membership' | 'nodeName' | 'rpc'>,
+  extends Pick<NodeContext, 'config' | 'membership' | 'nodeName' | 'rpc' | 'publisher'>,
     Pick<EditCommitDeps, 'coordinator' | 'emit'>,
     Pick<GuestWarningsDeps, 'warn'>,
     Pick<StandbyResultsDeps, 'checked'> {
@@ -149,9 +149,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     clock,
     self,
     ledger,
-    view: () => agreement().activeView,
     sweep: (mayRetry) => sweepStandIn(node.ports, mayRetry),
-    sendReport: (report) => deps.rpc().sendReport(report),
   });
   // Without this directory nothing is stored, and `lifecycle` is never called.
   const state = node.guestsDirectory;
@@ -204,12 +202,10 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     },
   });
   const memory = createMemoryWatch({
-    self: self.id,
-    config,
+    ...deps,
     ledger,
     epoch,
     clock,
-    sendReport: (report) => deps.rpc().sendReport(report),
     measure: async (active) =>
       node.measureMemory?.(active) ??
       (state === undefined || guestsOf(active).size === 0 ? { needs: {} } : measure(active)),

@@ -1,18 +1,15 @@
 /** Publishes this node's memory figures, and measures them again periodically and whenever a guest changes. */
-import { sameJson } from '#src/base/json.ts';
+
 import type { Cancel, Millis } from '#src/base/ports.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
-import { memoryKey, memoryOf } from '#src/cluster/ledger/memory-records.ts';
-import { createPublisher, type PublisherDeps } from '#src/cluster/ledger/publisher.ts';
+import { MEMORY } from '#src/cluster/ledger/memory-records.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 
-export interface MemoryWatchDeps extends Pick<PublisherDeps<NodeMemory>, 'epoch' | 'sendReport' | 'clock'> {
-  readonly self: NodeId;
-  readonly config: () => ClusterConfig;
-  readonly ledger: () => Ledger;
+export interface MemoryWatchDeps
+  extends Pick<NodeContext, 'clock' | 'config' | 'ledger' | 'epoch' | 'publisher'> {
   /** Never rejects. */
   readonly measure: (config: ClusterConfig) => Promise<NodeMemory>;
 }
@@ -26,21 +23,15 @@ export interface MemoryWatch {
 /** This is how long an unmanaged guest can run before it is counted. */
 const INTERVAL: Millis = 20_000;
 
-export function createMemoryWatch({ self, config, ledger, measure, ...deps }: MemoryWatchDeps): MemoryWatch {
+export function createMemoryWatch({ config, ledger, measure, ...deps }: MemoryWatchDeps): MemoryWatch {
   let figures: NodeMemory | undefined;
   let measured: { readonly config: ClusterConfig; readonly digests: string } | undefined;
   let isBusy = false;
   let timer: Cancel = () => {};
   let stopped = false;
-  const publisher = createPublisher({
-    ...deps,
-    key: memoryKey(self),
-    fact: () => figures,
-    isStored: (mine) => sameJson(mine, memoryOf(ledger(), self) ?? { needs: {} }),
-  });
+  const published = deps.publisher.add(MEMORY, () => figures);
 
   function follow(): void {
-    publisher.follow();
     if (isBusy || stopped || deps.epoch() === undefined) return;
     const digests = [...guestsOf(config()).keys()]
       .map((guest) => guestRecord(ledger(), guest)?.digest)
@@ -53,6 +44,7 @@ export function createMemoryWatch({ self, config, ledger, measure, ...deps }: Me
       isBusy = false;
       figures = found;
       if (stopped) return;
+      published.update();
       timer = deps.clock.after(INTERVAL, () => {
         measured = undefined;
         follow();
@@ -66,7 +58,6 @@ export function createMemoryWatch({ self, config, ledger, measure, ...deps }: Me
     stop() {
       stopped = true;
       timer();
-      publisher.stop();
     },
   };
 }

@@ -3,6 +3,7 @@
 import { checksum } from '#src/base/checksum.ts';
 import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import { factReport } from '#src/cluster/base/cluster-rpc.ts';
 import {
   guestKey,
   guestRecord,
@@ -12,7 +13,6 @@ import {
   type UsageRecord,
   usageRecord,
 } from '#src/cluster/ledger/guest-records.ts';
-import { factReport } from '#src/cluster/ledger/publisher.ts';
 import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
 
 export interface PeersDeps {

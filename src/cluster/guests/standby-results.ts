@@ -2,23 +2,20 @@
  * Publishes the results of the standby checks (reporting/trials). While the checks are not running, it publishes every
  * guest as unknown instead, so that no node relies on an outdated success or fault.
  */
-import { sameJson } from '#src/base/json.ts';
+
 import type { Cancel, Millis } from '#src/base/ports.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import { unchecked } from '#src/cluster/ledger/fitness-records.ts';
-import { createPublisher, type PublisherDeps } from '#src/cluster/ledger/publisher.ts';
-import { lastTrials, type TrialsRecord, trialsKey, trialsOf } from '#src/cluster/ledger/trial-records.ts';
+import { lastTrials, TRIALS, type TrialsRecord } from '#src/cluster/ledger/trial-records.ts';
 import { StandbyReport } from '#src/cluster/reporter/standby.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Ledger, Member, View } from '#src/membership/types.ts';
+import type { Member } from '#src/membership/types.ts';
 import { isEligible } from './standby-rules.ts';
 
-export interface StandbyResultsDeps extends Pick<PublisherDeps<TrialsRecord>, 'sendReport' | 'clock'> {
+export interface StandbyResultsDeps extends Pick<NodeContext, 'clock' | 'config' | 'ledger' | 'publisher'> {
   readonly self: Member;
-  readonly config: () => ClusterConfig;
-  readonly view: () => View | undefined;
-  readonly ledger: () => Ledger;
   readonly checked: (unfit: StandbyReport['unfit']) => void;
   /** See sweepStandIn. */
   readonly sweep: (mayRetry: () => boolean) => Promise<void>;
@@ -32,7 +29,7 @@ export interface StandbyResults {
   /** A new trial must wait for this, because the removal would destroy its stand-in too. */
   swept(): Promise<void>;
   start(): void;
-  /** Must be called when the ledger or the configuration has changed. */
+  /** Must be called when the configuration has changed. */
   follow(): void;
   stop(): void;
 }
@@ -42,28 +39,24 @@ const FIRST_REPORT: Millis = 45_000;
 const STOPPED = [unchecked('the checks of the guests are not running')];
 
 export function createStandbyResults(deps: StandbyResultsDeps): StandbyResults {
-  const { self, config, view, ledger } = deps;
+  const { self, config, ledger } = deps;
   let state: 'off' | 'waiting' | 'running' | 'withdrawn' = 'off';
   let record: TrialsRecord | undefined;
   let publishedFor: ClusterConfig | undefined;
   let sweeping = Promise.resolve();
   let timer: Cancel = () => {};
 
-  const publisher = createPublisher<TrialsRecord>({
-    ...deps,
-    key: trialsKey(self.id),
-    epoch: () => view()?.epoch,
-    // A cluster that has never had a guest needs no record.
-    fact: () => (guestsOf(config()).size > 0 || ledger().has(trialsKey(self.id)) ? record : undefined),
-    isStored: ({ guests }) => sameJson(guests, trialsOf(ledger(), self)),
-  });
+  // A cluster that has never had a guest needs no record.
+  const published = deps.publisher.add(TRIALS, () =>
+    guestsOf(config()).size > 0 || ledger().has(TRIALS.key(self.id)) ? record : undefined,
+  );
 
   function publish(next: typeof state, { trials, unfit }: StandbyReport): void {
     timer();
     state = next;
     publishedFor = config();
     record = { incarnation: self.incarnation, guests: trials };
-    publisher.follow();
+    published.update();
     deps.checked(unfit);
   }
 
@@ -103,13 +96,14 @@ export function createStandbyResults(deps: StandbyResultsDeps): StandbyResults {
       sweep();
     },
     follow() {
-      if (state === 'withdrawn' && publishedFor !== config()) publishUnknown();
-      else publisher.follow();
+      if (publishedFor === config()) return;
+      publishedFor = config();
+      if (state === 'withdrawn') publishUnknown();
+      else published.update();
     },
     stop() {
       state = 'off';
       timer();
-      publisher.stop();
     },
   };
 }

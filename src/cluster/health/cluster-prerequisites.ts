@@ -1,40 +1,20 @@
-/** The coordinator's record of service prerequisites on each node, built from the ledger and members' reports. */
-import type { Cancel, Millis } from '#src/base/ports.ts';
+/** Decides for the coordinator which members have the prerequisites of a service, or may soon have them. */
+
+import type { Millis } from '#src/base/ports.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
+  PREREQUISITES,
   type PrerequisiteRecord,
-  prerequisiteRecord,
   prerequisiteRecordOf,
-  prerequisitesKey,
   unreadyBy,
 } from '#src/cluster/ledger/prerequisite-records.ts';
 import type { AgentRegistry, Unready } from '#src/config/agent.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import type { NodeId } from '#src/membership/types.ts';
-import type { ClusterHealthDeps } from './cluster-health.ts';
+import type { NodeId, View } from '#src/membership/types.ts';
+import type { MemberFacts } from './member-facts.ts';
 
-export interface ClusterPrerequisitesDeps
-  extends Pick<ClusterHealthDeps, 'view' | 'ledger' | 'clock' | 'submit' | 'config'> {
-  readonly agents: AgentRegistry;
-  /** Called when the set of services that a node can run may have changed. */
-  readonly changed: () => void;
-}
-
-export interface ClusterPrerequisites {
-  /** Handles a member's report about itself. */
-  onReport(node: NodeId, record: PrerequisiteRecord): void;
-  /** Whether the service has a prerequisite that must be ready before it can start. */
-  isNeeded(service: ServiceConfig): boolean;
-  unready(node: NodeId, service: ServiceConfig): Unready;
-  /** The services whose copy on the node is on a hung disk. */
-  hungOn(node: NodeId): readonly string[];
-  /**
-   * Whether the node may soon report that it can start the service. That applies for a limited time if it has not reported
-   * since it booted, or if the service could start nowhere until just now.
-   */
-  isAwaited(node: NodeId, service: string): boolean;
-  stop(): void;
-}
+export type ClusterPrerequisites = ReturnType<typeof createClusterPrerequisites>;
 
 /** A member reports within a heartbeat or two, once DRBD's tools have responded. */
 const FIRST_REPORT_MS: Millis = 10_000;
@@ -48,58 +28,46 @@ export function hasPrerequisites(service: ServiceConfig, agents: AgentRegistry):
   return withPrerequisites.getOrInsertComputed(service, () => startOrder(service).some(isNeeded));
 }
 
-export function createClusterPrerequisites(deps: ClusterPrerequisitesDeps): ClusterPrerequisites {
-  const { view, ledger } = deps;
-  const records = new Map<NodeId, PrerequisiteRecord>();
-  const began = deps.clock.now();
-  const overdue = deps.clock.after(FIRST_REPORT_MS, deps.changed);
-  const bootOf = (node: NodeId): string | undefined =>
-    view.members.find((member) => member.id === node)?.incarnation.boot;
-  const recordOf = (node: NodeId): PrerequisiteRecord | undefined =>
-    records.get(node) ?? prerequisiteRecordOf(ledger, node);
-  const canStart = (node: NodeId, service: string): boolean =>
-    unreadyBy(recordOf(node), bootOf(node), service).start === undefined;
-  /** The services that have just gained their first usable node, with the timers that end the wait for the other nodes. */
-  const settling = new Map<string, Cancel>();
+export function createClusterPrerequisites(
+  deps: Pick<NodeContext, 'clock' | 'config'> & { readonly view: View; readonly agents: AgentRegistry },
+  { ledger, bootOf, onChange, reevaluateAfter }: MemberFacts,
+) {
+  const { view, clock } = deps;
+  const began = clock.now();
+  /** For the services that have just gained their first usable node, the end of the wait for the other nodes. */
+  const settlesAt = new Map<string, Millis>();
+  const canStart = (node: NodeId, service: string, record: PrerequisiteRecord | undefined): boolean =>
+    unreadyBy(record, bootOf(node), service).start === undefined;
+  const canStartNow = (node: NodeId, service: string): boolean =>
+    canStart(node, service, prerequisiteRecordOf(ledger, node));
+  /** Whether the service has a prerequisite that must be ready before it can start. */
+  const isNeeded = (service: ServiceConfig): boolean => hasPrerequisites(service, deps.agents);
 
-  function awaitOtherNodes(service: string): void {
-    settling.get(service)?.();
-    const cancel = deps.clock.after(SECOND_COPY_MS, () => {
-      settling.delete(service);
-      if (view.members.some(({ id }) => !canStart(id, service))) deps.changed();
-    });
-    settling.set(service, cancel);
-  }
+  reevaluateAfter(FIRST_REPORT_MS);
+  onChange(PREREQUISITES, (node, before) => {
+    for (const { id: service } of deps.config().services.filter(isNeeded)) {
+      const isOnlyNode = view.members.every(({ id }) => canStartNow(id, service) === (id === node));
+      if (!isOnlyNode || canStart(node, service, before)) continue;
+      settlesAt.set(service, clock.now() + SECOND_COPY_MS);
+      reevaluateAfter(SECOND_COPY_MS, () => view.members.some(({ id }) => !canStartNow(id, service)));
+    }
+  });
 
   return {
-    onReport(node, { boot, services }) {
-      const record = prerequisiteRecord(boot, Object.entries(services));
-      const blocked = deps
-        .config()
-        .services.filter(
-          (service) =>
-            hasPrerequisites(service, deps.agents) &&
-            !view.members.some(({ id }) => canStart(id, service.id)),
-        );
-      records.set(node, record);
-      for (const { id } of blocked) if (canStart(node, id)) awaitOtherNodes(id);
-      void deps.submit(new Map([[prerequisitesKey(node), record]])).then((isCommitted) => {
-        if (isCommitted) deps.changed();
-      });
+    isNeeded,
+    unready: (node: NodeId, { id }: ServiceConfig): Unready =>
+      unreadyBy(prerequisiteRecordOf(ledger, node), bootOf(node), id),
+    /** The services whose copy on the node is on a hung disk. */
+    hungOn(node: NodeId): readonly string[] {
+      const services = PREREQUISITES.ofBoot(ledger, node, bootOf(node))?.services ?? {};
+      return Object.keys(services).filter((id) => services[id]?.copy?.fault === 'hung');
     },
-    isNeeded: (service) => hasPrerequisites(service, deps.agents),
-    unready: (node, { id }) => unreadyBy(recordOf(node), bootOf(node), id),
-    hungOn(node) {
-      const record = recordOf(node);
-      const isHung = (id: string): boolean => unreadyBy(record, bootOf(node), id).copy?.fault === 'hung';
-      return Object.keys(record?.services ?? {}).filter(isHung);
-    },
-    isAwaited: (node, service) =>
-      (recordOf(node)?.boot !== bootOf(node) && deps.clock.now() - began < FIRST_REPORT_MS) ||
-      (settling.has(service) && !canStart(node, service)),
-    stop() {
-      overdue();
-      for (const cancel of settling.values()) cancel();
-    },
+    /**
+     * Whether the node may soon report that it can start the service. That applies for a limited time if it has not reported
+     * since it booted, or if the service could start nowhere until just now.
+     */
+    isAwaited: (node: NodeId, service: string): boolean =>
+      (prerequisiteRecordOf(ledger, node)?.boot !== bootOf(node) && clock.now() - began < FIRST_REPORT_MS) ||
+      (clock.now() < (settlesAt.get(service) ?? -Infinity) && !canStartNow(node, service)),
   };
 }

@@ -2,38 +2,30 @@
  * Tracks what this node lacks in order to take over each service. It publishes the findings in the ledger, and warns
  * about those that would make a failover fail.
  */
+
 import { sameJson } from '#src/base/json.ts';
 import type { Cancel, Millis } from '#src/base/ports.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
+  FITNESS,
   type FitnessFinding,
   type FitnessRecord,
-  fitnessKey,
-  fitnessOf,
-  fitnessRecord,
   unchecked,
 } from '#src/cluster/ledger/fitness-records.ts';
-import { createPublisher, type PublisherDeps } from '#src/cluster/ledger/publisher.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { ExtraChecks, RequirementsResult, Unmet } from '#src/preflight/service-fitness.ts';
 import { awaitsRetryOn } from '#src/resources/rules/failed-starts.ts';
 
 export interface FitnessWatchDeps
-  extends Pick<PublisherDeps<FitnessRecord>, 'epoch' | 'sendReport' | 'clock'> {
-  readonly self: NodeId;
-  readonly nodeName: string;
-  readonly boot: string;
-  readonly config: () => ClusterConfig;
-  readonly ledger: () => Ledger;
+  extends Pick<NodeContext, 'self' | 'nodeName' | 'boot' | 'clock' | 'config' | 'ledger' | 'publisher'> {
   /** Checks the active configuration by default. Undefined if the reporter does not answer. */
   readonly check: (extra: ExtraChecks, config?: ClusterConfig) => Promise<RequirementsResult | undefined>;
   readonly redact: (text: string) => string;
-  readonly nextChange: () => Promise<unknown>;
 }
 
 interface UnfitGuest {
@@ -52,8 +44,6 @@ export interface FitnessWatch {
   storageChecked(guest: string, findings: readonly FitnessFinding[]): void;
   /** Replaces all findings of the standby checks. */
   standbyChecked(unfit: readonly UnfitGuest[]): void;
-  /** Must be called when the ledger or the view has changed. */
-  follow(): void;
   warnings(): readonly Condition[];
   stop(): void;
 }
@@ -63,7 +53,6 @@ const INTERVAL_MS: Millis = 20_000;
 const CONFIRM_MS: Millis = 3_000;
 /** A process that hangs on dead storage may be unkillable, so checks become less frequent while they time out. */
 const LONGEST_INTERVAL_MS: Millis = 10 * 60_000;
-const STORED_WITHIN_MS: Millis = 2_000;
 const NAMES_SHOWN = 3;
 /** A single timeout may only mean that the host was busy, or that the reporter was restarting. */
 const TOLERATED_TIMEOUTS = 1;
@@ -77,7 +66,8 @@ const TIMED_OUT: FitnessFinding = {
 const OFF = unchecked('the host checks are not running');
 
 export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
-  const { self, boot, clock, nodeName: node } = deps;
+  const { self, boot, clock } = deps;
+  const node = deps.nodeName(self);
   const storage = new Map<string, UnfitGuest>();
   let standby: readonly UnfitGuest[] = [];
   /** The number of consecutive checks without an answer. */
@@ -91,14 +81,7 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
   let timer: Cancel = () => {};
   let run = 0;
   let isRunning = false;
-  const isStored = ({ services }: FitnessRecord): boolean =>
-    sameJson(services, fitnessOf(deps.ledger(), self, boot));
-  const publisher = createPublisher({
-    ...deps,
-    key: fitnessKey(self),
-    fact: () => record,
-    isStored,
-  });
+  const published = deps.publisher.add(FITNESS, () => record);
 
   /** The findings are displayed on every node, where "this host" would be ambiguous. */
   function named(finding: FitnessFinding): FitnessFinding {
@@ -126,16 +109,14 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
     const doubts =
       isOff || timeouts > TOLERATED_TIMEOUTS ? config.services.map(({ id }) => [id, doubt] as const) : [];
     const byService = Map.groupBy([...ofServices(unmet), ...ofGuests, ...doubts], ([service]) => service);
-    return fitnessRecord(
-      boot,
-      [...byService].map(([service, all]) => [service, all.map(([, finding]) => finding)]),
-    );
+    const services = [...byService].map(([service, all]) => [service, all.map(([, finding]) => finding)]);
+    return FITNESS.normalize({ boot, services: Object.fromEntries(services) });
   }
 
   function publish(): void {
     if (confirmed === undefined) return;
     record = recordOf(deps.config(), confirmed, unanswered > TOLERATED_TIMEOUTS);
-    publisher.follow();
+    published.update();
   }
 
   /** Replaces the earlier findings, including those of the previous daemon, because nothing would withdraw them. */
@@ -189,9 +170,7 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
     async refresh() {
       if (!isRunning) return;
       await check(true);
-      const until = clock.now() + STORED_WITHIN_MS;
-      while (isRunning && record !== undefined && !isStored(record) && clock.now() < until)
-        await deps.nextChange();
+      await published.flush();
     },
     async predict(config) {
       const result = await deps.check('all', config);
@@ -208,7 +187,6 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
       standby = unfit.map(({ guest, findings }) => ({ guest, findings: findings.map(named) }));
       publish();
     },
-    follow: () => publisher.follow(),
     warnings() {
       const services = ofServices().filter(([service]) => isStandby(service));
       const ofGuests = [...standby, ...storage.values()].flatMap(({ guest, findings }) =>
@@ -234,7 +212,6 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
       isRunning = false;
       run += 1;
       timer();
-      publisher.stop();
     },
   };
 }

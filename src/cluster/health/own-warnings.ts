@@ -4,17 +4,15 @@ import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type GuardDeps, unguarded } from '#src/cluster/base/guard.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
-import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import {
+  OWN_WARNINGS,
   type StoredWarning,
   type WarningsRecord,
-  warningsKey,
   warningsOf,
   warningsRecord,
 } from '#src/cluster/ledger/warning-records.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { committedLedger } from '#src/membership/ledger.ts';
 
 export interface OwnWarnings extends Monitor {
   /** When each warning first appeared, by its text, in wall-clock ms. */
@@ -26,7 +24,6 @@ export interface OwnWarnings extends Monitor {
 type Warnings = readonly StoredWarning[];
 
 const CHECK_INTERVAL_MS: Millis = 2_000;
-const STORED_WITHIN_MS: Millis = 3_000;
 
 /** Matches the ID of a resource, which may follow the path of its parents. */
 const DRBD = /(?:^|\/)drbd:[^/]*$/;
@@ -71,12 +68,7 @@ export function createOwnWarnings(
     deps.clock,
     guard(check, () => CHECK_INTERVAL_MS),
   );
-  const publisher = createPublisher({
-    ...deps,
-    key: warningsKey(self),
-    fact: () => lasting,
-    isStored: ({ warnings }) => sameJson(warnings, warningsOf(ledger(), self)),
-  });
+  const published = deps.publisher.add(OWN_WARNINGS, () => lasting);
 
   function check(): Millis {
     const own = find();
@@ -87,26 +79,18 @@ export function createOwnWarnings(
     if (seen !== undefined)
       lasting = confirmed(found.warnings, seen.warnings, lasting?.warnings ?? warningsOf(ledger(), self));
     seen = found;
-    publisher.follow();
+    published.update();
     return CHECK_INTERVAL_MS;
   }
 
   return {
     start: loop.start,
-    follow: () => publisher.follow(),
+    stop: loop.stop,
     since,
-    async publish() {
+    publish() {
       check();
       lasting = seen;
-      publisher.follow();
-      const until = deps.clock.now() + STORED_WITHIN_MS;
-      const isStored = (): boolean =>
-        sameJson(lasting?.warnings ?? [], warningsOf(committedLedger(deps.membership().agreement), self));
-      while (deps.epoch() !== undefined && !isStored() && deps.clock.now() < until) await deps.nextChange();
-    },
-    stop() {
-      loop.stop();
-      publisher.stop();
+      return published.flush();
     },
   };
 }

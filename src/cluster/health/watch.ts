@@ -4,8 +4,8 @@
  * A failed check moves a service only after every node has run that check. Otherwise a failure that affects all nodes
  * would move the service to whichever node detects it last.
  */
+
 import { checkCarrier } from '#src/agents/carrier.ts';
-import { sameJson } from '#src/base/json.ts';
 import { type Commands, type Millis, pause } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { abridgedOutput } from '#src/base/secrets/abridged-output.ts';
@@ -13,16 +13,16 @@ import { quotedOutput } from '#src/base/secrets/quoted-output.ts';
 import { USUAL_PATH } from '#src/base/usual-path.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Monitor } from '#src/cluster/base/monitor.ts';
+import type { Publication } from '#src/cluster/base/publisher.ts';
 import {
+  HEALTH,
   type HealthRecord,
   type HealthState,
-  healthKey,
   healthRecord,
   type NetworkState,
   type StorageFault,
   UNFENCE_CHECK,
 } from '#src/cluster/ledger/health-records.ts';
-import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import type { HealthCheck } from '#src/config/model.ts';
 import { pingOnce } from '#src/fencing/isolation.ts';
 
@@ -40,7 +40,8 @@ const RECHECK_MS: Millis = 1_000;
 const OVERLOAD_MS: Millis = 60_000;
 const LONGEST_REASON = 200;
 
-export function createHealthWatch(deps: HealthWatchDeps): Monitor {
+/** `update` must be called when one of the parts in `deps` has changed. */
+export function createHealthWatch(deps: HealthWatchDeps): Monitor & Pick<Publication, 'update'> {
   const { clock } = deps;
   const node = deps.nodeName(deps.self);
   const states = new Map<string, HealthState>();
@@ -122,7 +123,7 @@ export function createHealthWatch(deps: HealthWatchDeps): Monitor {
     if (!ok) deps.emit({ name: 'health.failed', message: `health check ${name} fails on ${node}: ${why}` });
     else if (before !== undefined)
       deps.emit({ name: 'health.back', message: `health check ${name} passes again on ${node}` });
-    publisher.follow();
+    published.update();
   }
 
   function record(): HealthRecord | undefined {
@@ -143,12 +144,7 @@ export function createHealthWatch(deps: HealthWatchDeps): Monitor {
     };
   }
 
-  const publisher = createPublisher({
-    ...deps,
-    key: healthKey(deps.self),
-    fact: record,
-    isStored: (mine) => sameJson(mine, healthRecord(deps.ledger(), deps.self)),
-  });
+  const published = deps.publisher.add(HEALTH, record);
 
   function start(): void {
     run += 1;
@@ -161,13 +157,10 @@ export function createHealthWatch(deps: HealthWatchDeps): Monitor {
   return {
     start,
     reloaded: start,
-    follow() {
-      recheckFailingElsewhere();
-      publisher.follow();
-    },
+    follow: recheckFailingElsewhere,
+    update: published.update,
     stop() {
       run = 0;
-      publisher.stop();
       for (const wake of wakers.values()) wake();
     },
   };

@@ -15,7 +15,8 @@ import {
   record,
   text,
 } from '#src/api/types/schema.ts';
-import { conforms, kindOfSchema } from '#src/cluster/base/validation.ts';
+import { defineFact } from '#src/cluster/base/fact.ts';
+import { conforms } from '#src/cluster/base/validation.ts';
 import type { Ledger, LedgerRecord, NodeId } from '#src/membership/types.ts';
 import { isObject } from '#src/wire/record-kind.ts';
 
@@ -57,23 +58,19 @@ const CopyRecord = object({
 
 /** By DRBD resource name. */
 export type CopyRecords = Infer<typeof CopyRecords>;
-export const CopyRecords = record(CopyRecord);
+const CopyRecords = record(CopyRecord);
 
-export function drbdKey(node: NodeId): string {
-  return `drbd:${node}`;
-}
-
-export const COPIES_RECORD = kindOfSchema(CopyRecords);
+export const COPIES = defineFact({ prefix: 'drbd', schema: CopyRecords });
 
 export function areCopiesInvalid(ledger: Ledger, node: NodeId): boolean {
-  return COPIES_RECORD.isInvalid(ledger.get(drbdKey(node))?.value);
+  return COPIES.kind.isInvalid(ledger.get(COPIES.key(node))?.value);
 }
 
 /** An invalid entry does not affect the other resources. If no entry is recognizable, each of `expected` is invalid. */
 export function copyRecordsOf(ledger: Ledger, node: NodeId, expected: readonly string[] = []): CopyRecords {
-  const stored = ledger.get(drbdKey(node));
-  if (stored === undefined || !COPIES_RECORD.isInvalid(stored.value))
-    return COPIES_RECORD.read(stored?.value) ?? {};
+  const stored = ledger.get(COPIES.key(node));
+  if (stored === undefined || !COPIES.kind.isInvalid(stored.value))
+    return COPIES.kind.read(stored?.value) ?? {};
   const entries = isObject(stored.value)
     ? Object.entries(stored.value)
     : expected.map((name) => [name, undefined] as const);

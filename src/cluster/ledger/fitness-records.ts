@@ -4,11 +4,12 @@
  * but still tries such a node, because a finding can be wrong. DRBD copies, which do restrict placement, are in
  * prerequisite-records.ts.
  */
+
 import { type Infer, list, object, oneOf, onlyTrue, optional, record, text } from '#src/api/types/schema.ts';
 import { steps as stepList } from '#src/api/types/step.ts';
 import { abridged } from '#src/base/safe-text.ts';
-import { conforms } from '#src/cluster/base/validation.ts';
-import type { Ledger, NodeId, View } from '#src/membership/types.ts';
+import { defineFact, type Records } from '#src/cluster/base/fact.ts';
+import type { NodeId, View } from '#src/membership/types.ts';
 
 export type FitnessFinding = Infer<typeof FitnessFinding>;
 export const FitnessFinding = object({
@@ -23,10 +24,8 @@ export const FitnessFinding = object({
   unknown: optional(onlyTrue()),
 });
 
-/** A node that has never had a finding publishes no record. */
 export type FitnessRecord = Infer<typeof FitnessRecord>;
-export const FitnessRecord = object({
-  /** The node's boot ID. The record does not apply to a later boot. */
+const FitnessRecord = object({
   boot: text(),
   /** The findings by service ID. Services without findings are omitted. */
   services: record(list(FitnessFinding)),
@@ -36,9 +35,18 @@ export const FitnessRecord = object({
 const MAX_FINDINGS = 5;
 const MAX_LENGTH = 500;
 
-export function fitnessKey(node: NodeId): string {
-  return `fitness:${node}`;
-}
+export const FITNESS = defineFact({
+  prefix: 'fitness',
+  schema: FitnessRecord,
+  normalize({ boot, services }) {
+    const found = Object.entries(services)
+      .map(([id, findings]) => [id, limited(findings)] as const)
+      .filter(([, findings]) => findings.length > 0);
+    return { boot, services: Object.fromEntries(found.toSorted(([a], [b]) => (a < b ? -1 : 1))) };
+  },
+  bootOf: ({ boot }) => boot,
+  isEmpty: ({ services }) => Object.keys(services).length === 0,
+});
 
 /** The finding that replaces the results of checks that have stopped. A warning in the status has the remedy. */
 export function unchecked(cause: string): FitnessFinding {
@@ -51,43 +59,26 @@ export function unchecked(cause: string): FitnessFinding {
   };
 }
 
-/** Builds the record in a fixed order, so that equal records serialize identically. */
-export function fitnessRecord(
-  boot: string,
-  found: Iterable<readonly [service: string, findings: readonly FitnessFinding[]]>,
-): FitnessRecord {
-  const services = [...found]
-    .map(([id, findings]) => [id, limited(findings)] as const)
-    .filter(([, findings]) => findings.length > 0)
-    .toSorted(([a], [b]) => (a < b ? -1 : 1));
-  return { boot, services: Object.fromEntries(services) };
-}
-
 /** The findings of a node with the given boot ID, by service ID. Those that are known to prevent a start come first. */
-export function fitnessOf(ledger: Ledger, node: NodeId, boot: string | undefined): FitnessRecord['services'] {
-  const value = ledger.get(fitnessKey(node))?.value;
-  if (!conforms(FitnessRecord, value) || value.boot !== boot) return {};
-  return fitnessRecord(value.boot, Object.entries(value.services)).services;
+export function fitnessOf(
+  ledger: Records,
+  node: NodeId,
+  boot: string | undefined,
+): FitnessRecord['services'] {
+  return FITNESS.ofBoot(ledger, node, boot)?.services ?? {};
 }
-
-/** Placement queries each record once per service, so its validation is cached. */
-const validity = new WeakMap<object, FitnessRecord | undefined>();
 
 /** Returns the member's first definite finding against the start of the service. */
 export function whyCannotStart(
-  ledger: Ledger,
+  ledger: Records,
   { members }: View,
   node: NodeId,
   service: string,
 ): string | undefined {
-  const stored = ledger.get(fitnessKey(node));
-  if (stored === undefined) return undefined;
-  if (!validity.has(stored))
-    validity.set(stored, conforms(FitnessRecord, stored.value) ? stored.value : undefined);
-  const found = validity.get(stored);
-  const isCurrent = members.some(({ id, incarnation }) => id === node && incarnation.boot === found?.boot);
-  if (!isCurrent) return undefined;
-  return found?.services[service]?.find(({ prevents, unknown }) => prevents === 'start' && !unknown)?.cause;
+  const boot = members.find(({ id }) => id === node)?.incarnation.boot;
+  return fitnessOf(ledger, node, boot)[service]?.find(
+    ({ prevents, unknown }) => prevents === 'start' && !unknown,
+  )?.cause;
 }
 
 /** Omits the kinds of findings that only a newer version knows. */

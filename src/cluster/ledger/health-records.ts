@@ -1,4 +1,5 @@
 /** The health of each node, kept in the ledger (`health:ID`). It decides whether a node meets a service's `needs`. */
+
 import {
   flag,
   type Infer,
@@ -11,8 +12,7 @@ import {
   text,
 } from '#src/api/types/schema.ts';
 import type { Millis } from '#src/base/ports.ts';
-import { kindOfSchema } from '#src/cluster/base/validation.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { defineFact } from '#src/cluster/base/fact.ts';
 
 export type HealthState = Infer<typeof HealthState>;
 const HealthState = object({
@@ -64,8 +64,7 @@ const StorageFault = object({
 
 /** The value of the record `health:ID`. A check that is not listed has not run yet. */
 export type HealthRecord = Infer<typeof HealthRecord>;
-export const HealthRecord = object({
-  /** The boot ID at the time of the checks. The record does not apply to a later boot. */
+const HealthRecord = object({
   boot: text(),
   checks: record(HealthState),
   networks: optional(list(NetworkState)),
@@ -83,21 +82,17 @@ export interface HealthFinding {
   readonly mayRecover?: true;
 }
 
-const HEALTH = 'health:';
-
 /** A check that has no `<health>` element: whether the node has been unfenced (unfence-controller.ts). */
 export const UNFENCE_CHECK = '<unfence>';
 
-export function healthKey(node: NodeId): string {
-  return `${HEALTH}${node}`;
-}
-
 /** With an invalid record, the node's checks have not run yet, which prevents starts and moves no service. */
-export const HEALTH_RECORD = kindOfSchema(HealthRecord);
-
-export function healthRecord(ledger: Ledger, node: NodeId): HealthRecord | undefined {
-  return HEALTH_RECORD.read(ledger.get(healthKey(node))?.value);
-}
+export const HEALTH = defineFact({
+  prefix: 'health',
+  schema: HealthRecord,
+  bootOf: ({ boot }) => boot,
+  affectsPlacement: true,
+});
+export const healthRecord = HEALTH.read;
 
 /** The problem on a node with the given boot ID, or undefined if the node passes the check. */
 export function healthFinding(

@@ -9,15 +9,15 @@ import type { RecordKind } from '#src/wire/record-kind.ts';
 import { CONFIG_RECORD } from './config-record.ts';
 import { DIRECTIVE_RECORD } from './directive-records.ts';
 import { COUNTS_RECORD } from './directive-versions.ts';
-import { COPIES_RECORD } from './drbd-records.ts';
+import { COPIES } from './drbd-records.ts';
 import { FENCE_RECORD, LET_IN_RECORD } from './fence-record.ts';
 import { GUEST_RECORD, USAGE_RECORD } from './guest-records.ts';
-import { HEALTH_RECORD } from './health-records.ts';
+import { HEALTH } from './health-records.ts';
 import { ROLLING_REBOOT_RECORD } from './planned-reboot-records.ts';
-import { PREREQUISITE_RECORD } from './prerequisite-records.ts';
+import { PREREQUISITES } from './prerequisite-records.ts';
 import { readFence } from './records.ts';
 import { SHUTDOWN_RECORD } from './shutdown-record.ts';
-import { WATCHDOG_RECORD } from './watchdog-terms.ts';
+import { WATCHDOG } from './watchdog-terms.ts';
 import { ROLE_RECORD } from './witness-role.ts';
 
 interface NewView {
@@ -70,10 +70,10 @@ const KINDS: ReadonlyMap<string, Handling> = new Map(
     words: { kind: COUNTS_RECORD, remedy: NEW_VIEW },
     config: { kind: CONFIG_RECORD, remedy: 'verify cluster.xml, then push it again' },
     'witness-role': { kind: ROLE_RECORD, remedy: 'bring both nodes online' },
-    drbd: { kind: COPIES_RECORD, remedy: REPUBLISHED },
-    watchdog: { kind: WATCHDOG_RECORD, remedy: REPUBLISHED },
-    health: { kind: HEALTH_RECORD, remedy: REPUBLISHED },
-    ready: { kind: PREREQUISITE_RECORD, remedy: REPUBLISHED },
+    drbd: { kind: COPIES.kind, remedy: REPUBLISHED },
+    watchdog: { kind: WATCHDOG.kind, remedy: REPUBLISHED },
+    health: { kind: HEALTH.kind, remedy: REPUBLISHED },
+    ready: { kind: PREREQUISITES.kind, remedy: REPUBLISHED },
     guest: { kind: GUEST_RECORD, remedy: READD },
     'guest-snapshots': { kind: GUEST_RECORD, remedy: READD },
     'guest-firmware': { kind: GUEST_RECORD, remedy: READD },

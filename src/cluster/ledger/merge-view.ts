@@ -53,7 +53,7 @@ import { withRetired } from './retired.ts';
 import { wasShutDownWithCluster, withCurrentShutdown } from './shutdown-record.ts';
 import { UPGRADED_KEY, upgradedNodes } from './upgrade.ts';
 import { votesOf } from './votes.ts';
-import { fencesItself, watchdogKey } from './watchdog-terms.ts';
+import { fencesItself, WATCHDOG } from './watchdog-terms.ts';
 import { dependsOnWitness, isWitnessedPair, WITNESS_ROLE_KEY, withNextVote } from './witness-role.ts';
 
 /** The reason for fencing a node that is still responding. */
@@ -137,8 +137,8 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
   // A node that left has stopped its watchdog and may be unable to arm it again in the same boot, so its watchdog
   // record is removed until it reports a new one.
   for (const { id } of input.members)
-    if (nodeRecord(base, id).standing === 'left' && base.has(watchdogKey(id)))
-      changes.set(watchdogKey(id), null);
+    if (nodeRecord(base, id).standing === 'left' && base.has(WATCHDOG.key(id)))
+      changes.set(WATCHDOG.key(id), null);
   if (upgraded) changes.set(UPGRADED_KEY, upgraded);
   const voters = input.acceptances.filter(({ member }) => partnerOf(config.nodes, member.id) !== undefined);
   const role = isWitnessedPair(config) ? withNextVote(input.epoch, voters) : undefined;

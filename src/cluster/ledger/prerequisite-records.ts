@@ -2,41 +2,39 @@
  * The unmet prerequisites of services on a node, such as a disk that is not up to date. They are kept in the ledger
  * (`ready:ID`), so that every coordinator can use them for placement.
  */
+
 import { type Infer, object, oneOf, onlyTrue, optional, record, text } from '#src/api/types/schema.ts';
-import { sameJson } from '#src/base/json.ts';
-import { kindOfSchema } from '#src/cluster/base/validation.ts';
+import { defineFact } from '#src/cluster/base/fact.ts';
 import { COPY_FAULTS } from '#src/conditions/kinds.ts';
 import type { Unready } from '#src/config/agent.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 const reason = optional(text());
 const copy = optional(object({ resource: text(), fault: oneOf(COPY_FAULTS), isHeld: optional(onlyTrue()) }));
 
 /** The value of the record. A service that is not listed has all its prerequisites. */
 export type PrerequisiteRecord = Infer<typeof PrerequisiteRecord>;
-export const PrerequisiteRecord = object({
-  /** The node's boot ID. The record does not apply to a later boot. */
+const PrerequisiteRecord = object({
   boot: text(),
   services: record<Unready>(object({ start: reason, move: reason, leave: reason, copy })),
 });
 
-const READY = 'ready:';
 const FIELDS = ['start', 'move', 'leave'] as const;
 const NOT_REPORTED = 'its disks on that node have not been checked yet';
 
-export function prerequisitesKey(node: NodeId): string {
-  return `${READY}${node}`;
-}
-
-/** Builds the record in a fixed order, so that equal records serialize identically. */
-export function prerequisiteRecord(
-  boot: string,
-  found: Iterable<readonly [string, Unready]>,
-): PrerequisiteRecord {
-  const lacking = [...found].filter(([, unready]) => FIELDS.some((field) => unready[field] !== undefined));
-  const sorted = lacking.toSorted(([a], [b]) => (a < b ? -1 : 1));
-  return { boot, services: Object.fromEntries(sorted.map(([id, unready]) => [id, inOrder(unready)])) };
-}
+/** With an invalid record, the node has not reported yet, which prevents starts. */
+export const PREREQUISITES = defineFact({
+  prefix: 'ready',
+  schema: PrerequisiteRecord,
+  normalize({ boot, services }) {
+    const sorted = Object.entries(services)
+      .filter(([, unready]) => FIELDS.some((field) => unready[field] !== undefined))
+      .toSorted(([a], [b]) => (a < b ? -1 : 1));
+    return { boot, services: Object.fromEntries(sorted.map(([id, unready]) => [id, inOrder(unready)])) };
+  },
+  bootOf: ({ boot }) => boot,
+  affectsPlacement: true,
+});
+export const prerequisiteRecordOf = PREREQUISITES.read;
 
 /** The service's unmet prerequisites on a node with the given boot ID. */
 export function unreadyBy(
@@ -46,19 +44,6 @@ export function unreadyBy(
 ): Unready {
   if (record === undefined || record.boot !== boot) return { start: NOT_REPORTED, move: NOT_REPORTED };
   return record.services[service] ?? {};
-}
-
-/** With an invalid record, the node has not reported yet, which prevents starts. */
-export const PREREQUISITE_RECORD = kindOfSchema(PrerequisiteRecord);
-
-export function prerequisiteRecordOf(ledger: Ledger, node: NodeId): PrerequisiteRecord | undefined {
-  const value = PREREQUISITE_RECORD.read(ledger.get(prerequisitesKey(node))?.value);
-  if (value === undefined) return undefined;
-  return prerequisiteRecord(value.boot, Object.entries(value.services));
-}
-
-export function arePrerequisitesStored(ledger: Ledger, node: NodeId, mine: PrerequisiteRecord): boolean {
-  return sameJson(prerequisiteRecordOf(ledger, node), mine);
 }
 
 /** Omits a fault of the copy that only a newer version knows. */

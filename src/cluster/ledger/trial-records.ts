@@ -5,9 +5,9 @@
 
 import { type Infer, list, number, object, optional, text } from '#src/api/types/schema.ts';
 import { trialFields } from '#src/api/types/shared-status.ts';
-import { kindOfSchema } from '#src/cluster/base/validation.ts';
+import { defineFact } from '#src/cluster/base/fact.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
-import type { Ledger, Member, NodeId } from '#src/membership/types.ts';
+import type { Ledger, Member } from '#src/membership/types.ts';
 
 export type GuestTrial = Infer<typeof GuestTrial>;
 export const GuestTrial = object({
@@ -17,23 +17,15 @@ export const GuestTrial = object({
 });
 
 export type TrialsRecord = Infer<typeof TrialsRecord>;
-export const TrialsRecord = object({
+const TrialsRecord = object({
   /** The record does not apply to a later daemon. */
   incarnation: object({ boot: text(), count: number() }),
   guests: list(GuestTrial),
 });
 
-const TRIALS_RECORD = kindOfSchema(TrialsRecord);
-
-export function trialsKey(node: NodeId): string {
-  return `trials:${node}`;
-}
-
+export const TRIALS = defineFact({ prefix: 'trials', schema: TrialsRecord });
 /** The node's last record, whichever daemon published it. */
-export function lastTrials(ledger: Ledger, node: NodeId): TrialsRecord | undefined {
-  const value = ledger.get(trialsKey(node))?.value;
-  return TRIALS_RECORD.read(value);
-}
+export const lastTrials = TRIALS.read;
 
 /** Undefined for a member that has just started. */
 export function trialsOf(ledger: Ledger, { id, incarnation }: Member): readonly GuestTrial[] | undefined {

@@ -2,11 +2,12 @@
  * The problems that a node has detected locally, for example in its cluster.xml. They are kept in the ledger
  * (`warnings:ID`), so that every node can report them.
  */
+
 import * as v from 'valibot';
 import { type Infer, list, number, object, onlyTrue, optional, text } from '#src/api/types/schema.ts';
 import { Step, steps as stepList } from '#src/api/types/step.ts';
 import { abridged } from '#src/base/safe-text.ts';
-import { conforms } from '#src/cluster/base/validation.ts';
+import { defineFact } from '#src/cluster/base/fact.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 const label = v.optional(text());
@@ -27,15 +28,18 @@ const StoredWarning = object({
 });
 
 export type WarningsRecord = Infer<typeof WarningsRecord>;
-export const WarningsRecord = object({ warnings: list(StoredWarning) });
+const WarningsRecord = object({ warnings: list(StoredWarning) });
 
 /** These limits keep the ledger small however many problems a node detects. */
 const MAX_WARNINGS = 20;
 const MAX_LENGTH = 1_000;
 
-export function warningsKey(node: NodeId): string {
-  return `warnings:${node}`;
-}
+export const OWN_WARNINGS = defineFact({
+  prefix: 'warnings',
+  schema: WarningsRecord,
+  normalize: ({ warnings }) => warningsRecord(warnings),
+  isEmpty: ({ warnings }) => warnings.length === 0,
+});
 
 export function warningsRecord(warnings: readonly StoredWarning[]): WarningsRecord {
   // Thirty guests with one fault must not displace a warning of another kind.
@@ -67,6 +71,5 @@ export function warningsRecord(warnings: readonly StoredWarning[]): WarningsReco
 }
 
 export function warningsOf(ledger: Ledger, node: NodeId): readonly StoredWarning[] {
-  const value = ledger.get(warningsKey(node))?.value;
-  return conforms(WarningsRecord, value) ? warningsRecord(value.warnings).warnings : [];
+  return OWN_WARNINGS.read(ledger, node)?.warnings ?? [];
 }

@@ -3,10 +3,12 @@
  * compute when the node must have been reset. The run directory holds them so that a restarted daemon cannot relax
  * them.
  */
+
 import * as v from 'valibot';
 import { flag, type Infer, object, onlyTrue, optional, text } from '#src/api/types/schema.ts';
 import type { Millis, Watchdog } from '#src/base/ports.ts';
-import { kindOfSchema, strict } from '#src/cluster/base/validation.ts';
+import { defineFact } from '#src/cluster/base/fact.ts';
+import { strict } from '#src/cluster/base/validation.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -30,8 +32,7 @@ export const WatchdogTestResult = object({
 
 /** Value of the record `watchdog:ID`. */
 export type WatchdogTerms = Infer<typeof WatchdogTerms>;
-export const WatchdogTerms = object({
-  /** The node's boot ID. The record does not apply to a later boot. */
+const WatchdogTerms = object({
   boot: text(),
   armed: flag(),
   /** The lease: how long the node may keep feeding after it sent a heartbeat that a majority has acknowledged. */
@@ -53,23 +54,13 @@ export const WatchdogTerms = object({
   tested: optional(WatchdogTestResult),
 });
 
-const WATCHDOG = 'watchdog:';
-
-export function watchdogKey(node: NodeId): string {
-  return `${WATCHDOG}${node}`;
-}
-
 /** No node relies on a watchdog whose terms are invalid, so its host must be fenced by a device or confirmed down. */
-export const WATCHDOG_RECORD = kindOfSchema(WatchdogTerms);
-
-export function watchdogTerms(ledger: Ledger, node: NodeId): WatchdogTerms | undefined {
-  return WATCHDOG_RECORD.read(ledger.get(watchdogKey(node))?.value);
-}
+export const WATCHDOG = defineFact({ prefix: 'watchdog', schema: WatchdogTerms, bootOf: ({ boot }) => boot });
+export const watchdogTerms = WATCHDOG.read;
 
 /** Like `watchdogTerms`, but without the terms of an earlier boot, whose watchdog no longer runs. */
 export function currentTerms(ledger: Ledger, node: NodeId): WatchdogTerms | undefined {
-  const terms = watchdogTerms(ledger, node);
-  return terms?.boot === nodeRecord(ledger, node).incarnation?.boot ? terms : undefined;
+  return WATCHDOG.ofBoot(ledger, node, nodeRecord(ledger, node).incarnation?.boot);
 }
 
 export function testState(result: WatchdogTestResult | undefined): 'never' | 'passed' | 'failed' {
@@ -166,7 +157,7 @@ export function awaitsDrill(ledger: Ledger, node: NodeId): boolean {
  * witness's vote, a node can have run in a later boot, whose watchdog may be unarmed or slower.
  */
 export function isBoundByTerms(ledger: Ledger, node: NodeId, former: readonly FormerHolder[]): boolean {
-  const published = ledger.get(watchdogKey(node))?.stamp.epoch;
+  const published = ledger.get(WATCHDOG.key(node))?.stamp.epoch;
   const boot = watchdogTerms(ledger, node)?.boot;
   const isOfLaterBoot = ({ epoch, boots = [] }: FormerHolder): boolean =>
     boots.some((one) => one.boot !== boot && one.view > (published?.number ?? 0)) ||
@@ -181,6 +172,5 @@ export function isBoundByTerms(ledger: Ledger, node: NodeId, former: readonly Fo
  * Whether the node guaranteed, in its last boot as a member, that its DRBD devices are down once it is reset or leaves.
  */
 export function guardsDisks(ledger: Ledger, node: NodeId): boolean {
-  const terms = watchdogTerms(ledger, node);
-  return terms?.guardsDisks === true && terms.boot === nodeRecord(ledger, node).incarnation?.boot;
+  return currentTerms(ledger, node)?.guardsDisks === true;
 }

@@ -4,7 +4,6 @@
  * everything. watchdog-machine.ts has the states and their rules.
  */
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
-import { sameJson } from '#src/base/json.ts';
 import {
   afterPeriod,
   type Cancel,
@@ -15,16 +14,14 @@ import {
   type Watchdogs,
 } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import {
   configuredRules,
   type FeedingRules,
   latestReset,
   testState,
+  WATCHDOG,
   type WatchdogTerms,
   type WatchdogTestResult,
-  watchdogKey,
-  watchdogTerms,
 } from '#src/cluster/ledger/watchdog-terms.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -46,10 +43,7 @@ import { type FeedingInput, isFresh, judgeFeeding, leaseEnd } from './watchdog-p
 import type { WatchdogTest } from './watchdog-test.ts';
 
 export interface WatchdogControllerDeps
-  extends Pick<
-    NodeContext,
-    'clock' | 'log' | 'config' | 'emit' | 'self' | 'boot' | 'ledger' | 'epoch' | 'sendReport'
-  > {
+  extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'emit' | 'self' | 'boot' | 'publisher'> {
   readonly watchdogs: Watchdogs;
   readonly notes: WatchdogNotes;
   readonly test?: WatchdogTest | undefined;
@@ -252,7 +246,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     } finally {
       send({ type: 'idle' });
     }
-    publisher.follow();
+    published.update();
   }
 
   async function feed(device: Watchdog, began: Millis, deadline: Millis): Promise<void> {
@@ -279,7 +273,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   function fail(why: string): void {
     close();
     send({ type: 'failed', why });
-    publisher.follow();
+    published.update();
   }
 
   function blocked(): readonly Condition[] {
@@ -300,12 +294,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     return state.device === undefined || state.device.identity === result?.identity ? result : undefined;
   }
 
-  const publisher = createPublisher({
-    ...deps,
-    key: watchdogKey(deps.self),
-    fact: () => termsOf(state, boot, tested()),
-    isStored: (mine) => sameJson(mine, watchdogTerms(deps.ledger(), deps.self)),
-  });
+  const published = deps.publisher.add(WATCHDOG, () => termsOf(state, boot, tested()));
 
   return {
     async begin() {
@@ -341,7 +330,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       send({ type: 'configured', settings: { ...state.settings, ...rules } });
       updateKeeper();
       updateLease();
-      publisher.follow();
+      published.update();
     },
     updateKeeper,
     armed: () => state.device !== undefined,
@@ -366,7 +355,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       // A watchdog that is still being opened would otherwise be left armed and unfed.
       await pendingOpen;
       if (state.phase === 'deferred' && !deps.owns()) await open(true);
-      publisher.stop();
+      published.stop();
       if (state.settings.guardsDisks && !deps.owns()) softwareReset.end();
       const { device } = state;
       if (device === undefined) return;
@@ -425,7 +414,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     ],
     stop() {
       timer();
-      publisher.stop();
+      published.stop();
       if (isReleased()) return;
       // A final feeding, if still allowed, gives the next daemon the full timeout.
       if (state.phase === 'fed') tick();

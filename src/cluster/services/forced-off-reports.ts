@@ -2,19 +2,18 @@
  * Reports the guests that this node has destroyed to the coordinator, until the ledger records them. The reply to the
  * stop cannot carry this fact, because a stop may outlive its view or happen without a coordinator.
  */
+
+import { factReport } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
-import { factReport, type SendReport } from '#src/cluster/ledger/publisher.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
-import type { NodeId } from '#src/membership/types.ts';
 import type { ForcedOff } from '#src/resources/service-entry.ts';
 
-export interface ForcedOffReportsDeps extends Pick<NodeContext, 'clock' | 'emit' | 'nodeName'> {
-  readonly self: NodeId;
+export interface ForcedOffReportsDeps
+  extends Pick<NodeContext, 'self' | 'clock' | 'emit' | 'nodeName' | 'sendReport'> {
   readonly agreement: () => Agreement;
-  readonly sendReport: SendReport;
 }
 
 export interface ForcedOffReports {

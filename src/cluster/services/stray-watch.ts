@@ -4,8 +4,8 @@
  */
 import type { StrayCopy } from '#src/api/types/doctor.ts';
 import { type Clock, type Millis, pause, waitAtMost } from '#src/base/ports.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
-import type { SendReport } from '#src/cluster/ledger/publisher.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
@@ -20,7 +20,7 @@ export interface StrayWatchDeps {
   readonly local: Pick<LocalServices, 'findStrays'>;
   /** Whether a configuration change is about to move a resource from another service to this one. */
   readonly isHeldBack: (service: string) => boolean;
-  readonly sendReport: SendReport;
+  readonly sendReport: ClusterRpc['sendReport'];
   readonly clock: Clock;
 }
 

@@ -72,7 +72,7 @@ export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordin
       if (size > MAX_RECORD_CHARACTERS && size > sizeOf(stored))
         throw new Error(`the records of ${part} are too large`);
       const isStored = sameEpoch(parts.epoch(), epoch) && (await membership.agreement.replicate(values));
-      if (isStored && part === 'verify') coordinator?.facts.differencesChanged();
+      if (isStored && part === 'verify') coordinator?.differencesChanged();
       return isStored;
     },
     async ask(to, name, argument, timeout) {

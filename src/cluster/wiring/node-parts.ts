@@ -4,6 +4,7 @@ import type { WitnessStatus } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { skip } from '#src/cluster/base/guard.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import { createPublisher } from '#src/cluster/base/publisher.ts';
 import { createDirectiveCommands } from '#src/cluster/commands/directive-commands.ts';
 import { createNodeCommands } from '#src/cluster/commands/node-commands.ts';
 import { createPlannedMoves } from '#src/cluster/commands/planned-moves.ts';
@@ -24,6 +25,7 @@ import { guardGuests } from '#src/cluster/guests/guarded-agents.ts';
 import { createGuestManager } from '#src/cluster/guests/manager.ts';
 import { isSharedResourceWarning } from '#src/cluster/health/own-warnings.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
+import { isServiceKey } from '#src/cluster/ledger/records.ts';
 import { hasMissedUpgrade } from '#src/cluster/ledger/upgrade.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { createPreview } from '#src/cluster/operations/rolling/preview.ts';
@@ -81,7 +83,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   const { clock } = ports;
   const changes = createChanges(clock);
   const config = (): ClusterConfig => configManager.managed;
-  const context: NodeContext = {
+  const base: Omit<NodeContext, 'publisher'> = {
     self: id,
     boot: incarnation.boot,
     ports,
@@ -97,6 +99,13 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     emit: (event) => node.events.emit(event),
     nextChange: () => changes.next(config().heartbeat.keepalive),
   };
+  const publisher = createPublisher({
+    ...base,
+    committed: () => committedLedger(membership.agreement),
+    isInput: (key) => !isServiceKey(key),
+    changeWithin: changes.next,
+  });
+  const context: NodeContext = { ...base, publisher };
   const operations = createOperationTracker({ ...context, node });
   const reports = createSupervisor({
     ...context,

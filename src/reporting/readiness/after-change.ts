@@ -2,8 +2,8 @@
 import type { ConfigPreview } from '#src/api/types/config-results.ts';
 import type { MemberPreview } from '#src/cluster/base/call-schemas.ts';
 import { nodeChanges } from '#src/cluster/config/restart-parts.ts';
-import { type DeviceFault, deviceFaults, devicesKey } from '#src/cluster/ledger/device-records.ts';
-import { fitnessKey, fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
+import { DEVICES, type DeviceFault, deviceFaults } from '#src/cluster/ledger/device-records.ts';
+import { FITNESS, fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
@@ -37,8 +37,8 @@ export function afterChange(
     ];
   };
   for (const { from, fitness } of answers) {
-    put(fitnessKey(from.id), fitness);
-    put(devicesKey(from.id), { faults: faultsOf(from) });
+    put(FITNESS.key(from.id), fitness);
+    put(DEVICES.key(from.id), { faults: faultsOf(from) });
   }
   // A service that is added or loses its node is assumed to run on the first member that can start it.
   const { removed } = nodeChanges(now.config, config);

@@ -5,7 +5,7 @@
 import type { ExpectedFailover, FailureKind } from '#src/api/types/fencing-status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { paceOf, raceTurn, silenceOf } from '#src/cluster/fencing/race-weights.ts';
-import { deviceLatencies } from '#src/cluster/ledger/device-records.ts';
+import { DEVICES } from '#src/cluster/ledger/device-records.ts';
 import { fenceRecords } from '#src/cluster/ledger/records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { countedOn, resetWithin } from '#src/cluster/ledger/watchdog-terms.ts';
@@ -104,7 +104,7 @@ function measuredFence(ledger: Ledger, node: NodeId): Millis | undefined {
 /** The slowest measurement of the node's first fence device by any other node, if that device is noticeably slow. */
 function measuredLatency({ config, ledger }: FailoverInput, node: NodeId): Latency | undefined {
   return config.nodes
-    .flatMap(({ id }) => deviceLatencies(ledger, id))
+    .flatMap(({ id }) => DEVICES.read(ledger, id)?.latencies ?? [])
     .filter((latency) => latency.node === node)
     .toSorted((a, b) => b.readingMs - a.readingMs)[0];
 }

@@ -2,7 +2,6 @@
 import { expect, test } from 'vitest';
 import { createDrbdAgent } from '#src/agents/drbd/drbd.ts';
 import type { Commands } from '#src/base/ports.ts';
-import { prerequisiteRecord } from '#src/cluster/ledger/prerequisite-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Operation } from '#src/config/agent.ts';
 import { createDrbd } from '#src/drbd/drbd-tools.ts';
@@ -60,11 +59,7 @@ test('the status names the holder instead of advising a new disk', async () => {
   } as unknown as Operation;
   const { prerequisites } = createDrbdAgent();
   await prerequisites?.restore(operation);
-  const record = prerequisiteRecord(
-    'boot',
-    new Map([['web', (await prerequisites?.check(operation)) ?? {}]]),
-  );
-  const { start, move: cause = '', copy } = record.services['web'] ?? {};
+  const { start, move: cause = '', copy } = (await prerequisites?.check(operation)) ?? {};
   const warning =
     copy?.fault === 'diskless'
       ? condition('drbd.copy-unusable', { ...copy, fault: copy.fault, service: 'web', node: 'n2', cause })

@@ -1,7 +1,7 @@
 /** Every node checks the fence devices that it may use, and shares the results with all nodes. */
 import { describe, expect, test } from 'vitest';
 import { roundSpread, turnAt } from '#src/cluster/fence-devices/device-watch.ts';
-import { deviceFaults, devicesKey } from '#src/cluster/ledger/device-records.ts';
+import { DEVICES, deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { asked, eventsOf, isWhole, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 
 const THREE = { nodes: 3, services: [{ name: 'web' }] };
@@ -154,7 +154,7 @@ test('invalid entries in a record are not treated as faults, because fencing rea
   const bad = [null, 7, 'bmc2', {}, { ...good, node: 3 }, { ...good, why: null }];
   const value = { faults: [...bad, good] };
   const stamp = { epoch: { number: 1, proposer: 1, incarnation: { boot: 'a', count: 1 } }, version: 0 };
-  expect(deviceFaults(new Map([[devicesKey(1), { key: devicesKey(1), stamp, value }]]), 1)).toEqual([good]);
+  expect(deviceFaults(new Map([[DEVICES.key(1), { key: DEVICES.key(1), stamp, value }]]), 1)).toEqual([good]);
 });
 
 test('no two nodes check a device in the same slot, and the next node checks first', () => {

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { pause } from '#src/base/ports.ts';
 import { createSelfFenceTimeouts } from '#src/cluster/fencing/self-fence-timeout.ts';
-import { type WatchdogTerms, watchdogKey } from '#src/cluster/ledger/watchdog-terms.ts';
+import { WATCHDOG, type WatchdogTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import { WITNESS_ROLE_KEY, type WitnessRole } from '#src/cluster/ledger/witness-role.ts';
 import type { FenceJob } from '#src/fencing/fence-types.ts';
 import { nodeKey } from '#src/membership/ledger.ts';
@@ -68,7 +68,7 @@ function begin({ terms = {}, silence = [0, 0], answerMs = 0, ungranted = Infinit
   const ledger: Ledger = new Map([
     record(nodeKey(3), lost),
     record(WITNESS_ROLE_KEY, given.role ?? {}),
-    ...(terms === null ? [] : [record(watchdogKey(3), { ...TERMS, ...terms })]),
+    ...(terms === null ? [] : [record(WATCHDOG.key(3), { ...TERMS, ...terms })]),
   ]);
   const waited: Waited = {
     clock,

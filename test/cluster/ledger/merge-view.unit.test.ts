@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { isIdle } from '#src/cluster/ledger/idle-nodes.ts';
 import { findDoubts, type MergeContext, mergeView } from '#src/cluster/ledger/merge-view.ts';
 import { type FenceRecord, fenceRecords, newFence, serviceEntry } from '#src/cluster/ledger/records.ts';
-import { countedOn, watchdogKey } from '#src/cluster/ledger/watchdog-terms.ts';
+import { countedOn, WATCHDOG } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { Acceptance, MergeInput } from '#src/membership/agreement.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, LedgerRecord } from '#src/membership/types.ts';
@@ -418,7 +418,7 @@ test('keeps the stamps of unchanged records, while changed records get the stamp
 
 describe('the watchdog of a member', () => {
   const { boot } = incarnation(2);
-  const armed = record(watchdogKey(2), {
+  const armed = record(WATCHDOG.key(2), {
     boot,
     armed: true,
     patience: 10_000,

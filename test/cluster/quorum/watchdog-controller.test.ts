@@ -1,8 +1,10 @@
 /** How a node handles its watchdog when it leaves, and which timeout it reports to the other nodes. */
+
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { HostError, type Watchdog } from '#src/base/ports.ts';
 import { createWatchdogController } from '#src/cluster/quorum/watchdog-controller.ts';
+import { publisherOf } from '#test/cluster/support/publisher.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { clusterConfig } from '#test/simulator/cluster-config.ts';
@@ -10,7 +12,7 @@ import { clusterConfig } from '#test/simulator/cluster-config.ts';
 type Deps = Parameters<typeof createWatchdogController>[0];
 
 function controllerWith(
-  deps: Pick<Deps, 'watchdogs'> & Partial<Deps>,
+  deps: Pick<Deps, 'watchdogs'> & Partial<Deps> & { readonly received?: (json: string) => unknown },
 ): ReturnType<typeof createWatchdogController> {
   const config = clusterConfig({ nodes: 2, services: [] });
   return createWatchdogController({
@@ -25,9 +27,7 @@ function controllerWith(
     joining: () => false,
     mustStop: () => false,
     refused: () => {},
-    ledger: () => new Map(),
-    epoch: () => undefined,
-    sendReport: async () => true,
+    publisher: publisherOf(1, deps.clock ?? manualClock(), (_, json) => deps.received?.(json)),
     emit: () => {},
     ...deps,
   });
@@ -64,11 +64,7 @@ test.each([
   const reported: string[] = [];
   const controller = controllerWith({
     watchdogs: { open: async () => ({ ...FACTS, identity, feed: async () => true, close: async () => {} }) },
-    epoch: () => ({ number: 1, coordinator: 1 }) as never,
-    sendReport: async (report) => {
-      reported.push(report.reason ?? '');
-      return true;
-    },
+    received: (json) => reported.push(json),
   });
   await controller.begin();
   expect(reported.map((text) => JSON.parse(text))).toContainEqual(
@@ -89,8 +85,7 @@ test.each([
   const controller = controllerWith({
     config: () => ({ ...base, nodes, watchdog: { device: '/dev/watchdog0', timeout: 10_000 } }) as never,
     watchdogs: { open: async () => device },
-    epoch: () => ({ number: 1, coordinator: 1 }) as never,
-    sendReport: async ({ reason = '' }) => reported.push(reason) > 0,
+    received: (json) => reported.push(json),
   });
   await controller.begin();
   expect(reported.map((text) => JSON.parse(text).armed)).toEqual([!self]);
@@ -149,8 +144,7 @@ async function restarted(write = async (): Promise<boolean> => true) {
     },
     owns: () => node.owns,
     supportedAt: () => node.supportedAt,
-    epoch: () => ({ number: 1, coordinator: 1 }) as never,
-    sendReport: async ({ reason = '' }) => reported.push(reason) > 0,
+    received: (json) => reported.push(json),
   });
   await controller.begin();
   return { clock, node, calls, reported, controller };
@@ -303,8 +297,7 @@ async function withLease(deps: Partial<Deps> = {}) {
       }),
     },
     supportedAt: () => node.supportedAt,
-    epoch: () => ({ number: 1, coordinator: 1 }) as never,
-    sendReport: async ({ reason = '' }) => reported.push(JSON.parse(reason)) > 0,
+    received: (json) => reported.push(JSON.parse(json)),
     ...deps,
   });
   await controller.begin();

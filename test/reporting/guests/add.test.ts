@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { GuestFinding, GuestReport } from '#src/api/types/guest-checks.ts';
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
-import { memoryKey } from '#src/cluster/ledger/memory-records.ts';
+import { MEMORY } from '#src/cluster/ledger/memory-records.ts';
 import type { NewGuest } from '#src/cluster/reporter/predictions.ts';
 import type { CoreState } from '#src/cluster/reporter/view.ts';
 import { addGuestToCluster } from '#src/reporting/guests/add.ts';
@@ -142,7 +142,7 @@ function inspectAndAdd(
 ) {
   const members = online.map((id) => ({ id, incarnation: { boot: 'boot' } }));
   const ledger = new Map(
-    members.map(({ id }) => [memoryKey(id), { value: { capacityMiB: 8192 / id, needs: {} } }]),
+    members.map(({ id }) => [MEMORY.key(id), { value: { capacityMiB: 8192 / id, needs: {} } }]),
   );
   const offline = Object.assign(new Error(), { absent: { problem: 'it is offline', absence: 'offline' } });
   const ask = async (member: number, question: string) =>

@@ -1,13 +1,16 @@
 /** How the results of trial starts, and the lack of a result, reach the operator. */
+
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { palette } from '#src/apps/cli/shared/terminal.ts';
+import type { Clock } from '#src/base/ports.ts';
 import { createFitnessWatch } from '#src/cluster/health/fitness-watch.ts';
 import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
 import { check } from '#src/views/status/check.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { readinessOf } from '#src/views/web/readiness.ts';
 import { healthy, NOW, service } from '#test/api/sample-status.ts';
-import { ledgerOf, record, view } from '#test/membership/support/samples.ts';
+import { publisherOf } from '#test/cluster/support/publisher.ts';
+import { ledgerOf, record } from '#test/membership/support/samples.ts';
 import { clusterConfig } from '#test/simulator/cluster-config.ts';
 
 const STYLE = { width: 200, palette: palette() };
@@ -55,29 +58,28 @@ test('host checks that keep timing out or get no answer are published as unknown
   let isAnswered = true;
   let isReleased = false;
   let reports = 0;
+  const clock: Clock = {
+    now: Date.now,
+    wall: Date.now,
+    after(delay, run) {
+      const timer = setTimeout(run, delay);
+      return () => clearTimeout(timer);
+    },
+  };
+  function received(key: string, json: string): void {
+    reports += 1;
+    ledger = ledgerOf(record(key, JSON.parse(isReleased ? json.replace(',"unknown":true', '') : json)));
+  }
   const watch = createFitnessWatch({
     self: 2,
-    nodeName: 'node2',
+    nodeName: () => 'node2',
     boot: 'b',
     config: () => clusterConfig({ nodes: 2, services: [{ name: 'web' }] }),
     ledger: () => ledger,
-    epoch: () => view(1, 1, 1, 2).epoch,
     check: async () => (isAnswered ? { unmet: [], timedOut } : undefined),
     redact: (text) => text,
-    nextChange: async () => {},
-    async sendReport({ service: key, reason }) {
-      reports += 1;
-      ledger = ledgerOf(record(key, JSON.parse(isReleased ? reason.replace(',"unknown":true', '') : reason)));
-      return true;
-    },
-    clock: {
-      now: Date.now,
-      wall: Date.now,
-      after(delay, run) {
-        const timer = setTimeout(run, delay);
-        return () => clearTimeout(timer);
-      },
-    },
+    clock,
+    publisher: publisherOf(2, clock, received, () => ledger),
   });
   async function after(time: number): Promise<unknown> {
     await vi.advanceTimersByTimeAsync(time);

@@ -1,7 +1,7 @@
 /** The verdict for given ledgers. */
 import { expect, test } from 'vitest';
 import { NO_LOG } from '#src/base/ports.ts';
-import { fitnessKey, fitnessRecord } from '#src/cluster/ledger/fitness-records.ts';
+import { FITNESS } from '#src/cluster/ledger/fitness-records.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { assessMembers, type VerdictInput } from '#src/reporting/readiness/verdict.ts';
@@ -59,9 +59,12 @@ const disks = (node: number, unready: object) => ({
   [`ready:${node}`]: { boot: bootOf(node), services: { 'service:db': unready } },
 });
 const lacks = (prevents: 'start' | 'migration', boot = bootOf(2), unknown?: true) => ({
-  [fitnessKey(2)]: fitnessRecord(boot, [
-    ['service:web', [{ prevents, cause: 'no unit', fix: '', steps: [], ...(unknown && { unknown }) }]],
-  ]),
+  [FITNESS.key(2)]: {
+    boot,
+    services: {
+      'service:web': [{ prevents, cause: 'no unit', fix: '', steps: [], ...(unknown && { unknown }) }],
+    },
+  },
 });
 const hangs = (node: number, writers: readonly string[] = ['service:web'], boot = bootOf(node)) => ({
   [`health:${node}`]: {

@@ -1,7 +1,7 @@
 /** Warnings reach the other members through the ledger. */
 import { expect, test } from 'vitest';
 import { publishedByPeers } from '#src/cluster/health/published-warnings.ts';
-import { warningsKey, warningsRecord } from '#src/cluster/ledger/warning-records.ts';
+import { OWN_WARNINGS, warningsRecord } from '#src/cluster/ledger/warning-records.ts';
 import { condition, outline } from '#src/conditions/full-catalog.ts';
 import { relayed } from '#src/reporting/status/relayed-warning.ts';
 
@@ -13,7 +13,7 @@ const CURRENT = warningsRecord(OWN);
 
 function seenByPeer(record: object) {
   const nodes = [1, 2].map((id) => ({ id, name: `n${id}` }));
-  const ledger = new Map([[warningsKey(2), { value: JSON.parse(JSON.stringify(record)) }]]);
+  const ledger = new Map([[OWN_WARNINGS.key(2), { value: JSON.parse(JSON.stringify(record)) }]]);
   const input = { config: { nodes }, self: 1, view: { members: nodes }, ledger };
   return publishedByPeers(input as unknown as Parameters<typeof publishedByPeers>[0]).map(relayed);
 }

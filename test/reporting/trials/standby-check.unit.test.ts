@@ -1,4 +1,5 @@
 /** What the standby checks and when, and what it publishes. libvirt, the host and the trial starts are fakes. */
+
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { invoke } from '#src/api/operation.ts';
 import type { GuestFinding } from '#src/api/types/guest-checks.ts';
@@ -7,7 +8,7 @@ import { createStandbyInputs } from '#src/cluster/guests/standby-inputs.ts';
 import { createStandbyResults } from '#src/cluster/guests/standby-results.ts';
 import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
-import { lastTrials, trialsKey } from '#src/cluster/ledger/trial-records.ts';
+import { lastTrials, TRIALS } from '#src/cluster/ledger/trial-records.ts';
 import { type PartName, remote } from '#src/cluster/reporter/contract.ts';
 import { actionsOf } from '#src/cluster/wiring/actions.ts';
 import { error, warning } from '#src/preflight/guests/findings.ts';
@@ -15,6 +16,7 @@ import type { Part } from '#src/reporting/part.ts';
 import { createTrials } from '#src/reporting/trials/part.ts';
 import type { TrialVerdict, trialStart } from '#src/reporting/trials/trial-start.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { publisherOf } from '#test/cluster/support/publisher.ts';
 import { view } from '#test/membership/support/samples.ts';
 import { pretend } from '#test/preflight/pretended-host.ts';
 import { entry } from '#test/resources/service-samples.ts';
@@ -134,9 +136,12 @@ function standby({
     devices: { refresh: async () => true, findings: async () => host.devices },
     running: () => host.running,
   });
+  function received(key: string, json: string): void {
+    seen.reports += 1;
+    ledger.set(key, { value: JSON.parse(json) });
+  }
   const results = createStandbyResults({
     self: VIEW.members[1] as never,
-    view: () => VIEW,
     config: () => config as never,
     ledger: () => ledger as never,
     clock: ports.clock,
@@ -145,11 +150,7 @@ function standby({
       findings.clear();
       for (const one of unfit) findings.set(one.guest, one.findings);
     },
-    async sendReport({ service, reason }) {
-      seen.reports += 1;
-      ledger.set(service, { value: JSON.parse(reason) });
-      return true;
-    },
+    publisher: publisherOf(2, ports.clock, received, () => ledger as never),
   });
   const trial: typeof trialStart = async (_ports, _uri, _definition, _provided, cancel) => {
     seen.trials += 1;
@@ -208,7 +209,7 @@ function standby({
     put(guestKey(guest), { digest: 'd' });
     service(guest, {});
   }
-  put(trialsKey(1), { incarnation: VIEW.members[0]?.incarnation, guests: [] });
+  put(TRIALS.key(1), { incarnation: VIEW.members[0]?.incarnation, guests: [] });
   results.start();
   if (starts) start();
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { memoryKey, memoryOf } from '#src/cluster/ledger/memory-records.ts';
+import { MEMORY as MEMORY_FACT, memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { memoryText } from '#src/conditions/format.ts';
 import { memoryShortage, type NodeMemory } from '#src/resources/rules/memory.ts';
 import { createServiceIndex } from '#src/resources/rules/service-index.ts';
@@ -63,7 +63,7 @@ test('memoryText chooses the unit', () => {
 
 test('an invalid record is ignored', () => {
   const readMemory = (text: string) =>
-    memoryOf(new Map([[memoryKey(1), { value: JSON.parse(text) }]]) as never, 1);
+    memoryOf(new Map([[MEMORY_FACT.key(1), { value: JSON.parse(text) }]]) as never, 1);
   expect(readMemory(JSON.stringify(MEMORY))).toEqual(MEMORY);
   for (const text of ['null', '{}', '{"needs":{"a":"1"}}', '{"needs":{},"capacityMiB":null}'])
     expect(readMemory(text)).toBeUndefined();
