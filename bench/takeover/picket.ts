@@ -1,5 +1,5 @@
 /** Picket with the settings of `picket init`, libvirt's hook, and guests as `picket guest add` configures them. */
-import { cp, readFile, writeFile } from 'node:fs/promises';
+import { readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { installHook } from '#test/lab/bare-hosts.ts';
 import { createGuestHosts, type GuestHosts, type GuestHostsOptions } from '#test/lab/guest-hosts.ts';
 import { clusterFile } from '#test/lab/picket.ts';
@@ -8,21 +8,26 @@ import { measureIdle } from '../lib/idle-node.ts';
 import { progress } from '../lib/stats.ts';
 import { GUEST, type Plan, type Result, takeover } from './guests.ts';
 
+/** DRBD devices and LUNs have paths in /dev, which Picket examines without a process. The hosts share that directory. */
+const LUNS = '/dev/picket-luns';
+
 export async function measurePicket(plan: Plan, installation: GuestHostsOptions): Promise<Result> {
   const { names } = plan;
   const guests = names.map((name) => {
     const attributes = name === names.at(-1) ? { priority: '10' } : {};
     return [name, { ...GUEST, home: 'n1', attributes }] as const;
   });
+  await rm(LUNS, { force: true });
+  await symlink('/run/luns', LUNS);
   const hosts = await createGuestHosts(Object.fromEntries(guests), {
     ...installation,
     async configure(lab, services) {
       for (const node of lab.nodes) {
         await installHook(lab, node, installation.picket);
         for (const name of names)
-          await cp(
-            `${lab.shared}/${name}.xml`,
+          await writeFile(
             `${lab.directory}/nodes/${node}/libvirt/etc/qemu/${name}.xml`,
+            (await readFile(`${lab.shared}/${name}.xml`, 'utf8')).replace('/run/luns', LUNS),
           );
       }
       await installation.configure?.(lab, services.replaceAll(/ xmlfile=".*?"/g, ''));
@@ -37,6 +42,7 @@ export async function measurePicket(plan: Plan, installation: GuestHostsOptions)
     throw error;
   } finally {
     await hosts.destroy();
+    await rm(LUNS);
   }
 }
 

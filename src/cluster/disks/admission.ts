@@ -24,6 +24,8 @@ interface Attempt {
   readonly timeout: Millis;
   readonly cancel?: AbortSignal;
   readonly inHook?: boolean;
+  /** When the start began. Its storage was active by then, so a later examination of a disk need not be repeated. */
+  readonly began?: Millis;
 }
 
 /** A conflict is checked again, because the other user may have just stopped, or may withdraw its claim. */
@@ -34,18 +36,18 @@ const RETRY: Millis = 400;
 export async function admit(
   deps: AdmissionDeps,
   user: DiskUser,
-  { timeout, cancel, inHook }: Attempt,
+  { timeout, cancel, inHook, began }: Attempt,
 ): Promise<OperationResult> {
   const { clock, local } = deps;
   if (user.disks.length === 0) return { ok: true };
   const end = clock.now() + timeout;
-  const error = await deps.identities.require(sourcesOf([user]), timeout);
+  const error = await deps.identities.require(sourcesOf([user]), timeout, began);
   if (error !== undefined) return failed(`cannot verify that its disks have no other user: ${error.message}`);
   for (let attempt = 1; ; attempt += 1) {
     local.claim(user);
     const conflict = await firstConflict(deps, user, inHook);
     if (conflict === undefined) {
-      local.claim({ ...user, stage: 'assumed' });
+      local.claim({ ...user, stage: 'assumed' }, began);
       return { ok: true };
     }
     const isLast = attempt === ATTEMPTS || clock.now() >= end || cancel?.aborted === true;
@@ -104,9 +106,10 @@ function guard(agent: Agent, deps: AdmissionDeps): Agent {
   async function start(operation: Operation): Promise<OperationResult> {
     const { resource, timeout, cancel } = operation;
     const user = userOf(operation);
-    const end = clock.now() + timeout;
+    const began = clock.now();
+    const end = began + timeout;
     const claimDisks = async (disks: readonly DiskUse[]): Promise<OperationResult> => {
-      const result = await admit(deps, { ...user, disks }, { timeout: timeout / 2, cancel });
+      const result = await admit(deps, { ...user, disks }, { timeout: timeout / 2, cancel, began });
       return cancel.aborted ? failed('canceled') : result;
     };
     try {

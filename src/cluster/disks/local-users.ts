@@ -21,8 +21,10 @@ export interface LocalUsersDeps {
 export interface LocalUsers {
   /** Queries libvirt, unless the last result is younger than `maxAge`. Never rejects. */
   scan(maxAge: Millis): Promise<void>;
-  /** Records a start in progress. */
-  claim(user: DiskUser): void;
+  /** Records a start in progress. Once it is admitted, `since` is the time from which it keeps its disks. */
+  claim(user: DiskUser, since?: Millis): void;
+  /** Since when a start that was recently admitted has kept the disk. Infinity for any other disk. */
+  keptSince(source: string): Millis;
   /** Records that the start ends at that time. From then on, libvirt shows whether a guest is running. */
   settle(id: string, at: Millis): void;
   /** Records that a start was refused, or that the user has stopped. */
@@ -38,8 +40,12 @@ interface Claim {
   readonly settledAt?: Millis;
 }
 
+/** This covers a takeover. A guest may have released a disk at any later time. */
+const KEPT_MS: Millis = 20_000;
+
 export function createLocalUsers({ self, clock, ledger, libvirt, dataFiles }: LocalUsersDeps): LocalUsers {
   const claims = new Map<string, Claim>();
+  const kept = new Map<string, { readonly id: string; readonly since: Millis }>();
   let running = new Map<string, readonly DiskUse[]>();
   /** The data files by live XML. The headers are read only once, because their storage may hang. */
   let headers = new Map<string, Promise<readonly DiskUse[]>>();
@@ -89,7 +95,14 @@ export function createLocalUsers({ self, clock, ledger, libvirt, dataFiles }: Lo
       });
       await scanning;
     },
-    claim: (user) => void claims.set(user.id, { user }),
+    claim(user, since) {
+      claims.set(user.id, { user });
+      if (since !== undefined) for (const { source } of user.disks) kept.set(source, { id: user.id, since });
+    },
+    keptSince(source) {
+      const { since = -Infinity } = kept.get(source) ?? {};
+      return clock.now() - since < KEPT_MS ? since : Infinity;
+    },
     settle(id, at) {
       const { user } = claims.get(id) ?? {};
       if (user === undefined) return;
@@ -99,6 +112,7 @@ export function createLocalUsers({ self, clock, ledger, libvirt, dataFiles }: Lo
     release({ id, service }, hasStopped = false) {
       claims.set(id, { user: { id, service, stage: 'assumed', disks: [] }, settledAt: clock.now() });
       if (hasStopped) running.delete(id);
+      for (const [source, user] of kept) if (user.id === id) kept.delete(source);
       prune();
     },
     follow: prune,

@@ -94,7 +94,13 @@ export function createDiskSurvey(deps: DiskSurveyDeps): DiskSurvey {
     },
     async compare(users, others, maxAge = RECENT) {
       if (new Set([...users, ...others].map(({ id, service }) => `${id} ${service}`)).size < 2) return [];
-      await identities.refresh(sourcesOf([...users, ...others]), maxAge);
+      // A disk stays the same while it is open, so the starts of a takeover do not examine each other's disks.
+      const isKnown = (source: string): boolean =>
+        maxAge > 0 && identities.fingerprintOf(source, local.keptSince(source)) !== undefined;
+      await identities.refresh(
+        sourcesOf([...users, ...others]).filter((source) => !isKnown(source)),
+        maxAge,
+      );
       return findConflicts(users, others, identities.of);
     },
   };

@@ -5,6 +5,7 @@
 import { type Millis, pause, waitAtMost } from '#src/base/ports.ts';
 import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { isTakingOver } from '#src/cluster/ledger/takeover.ts';
 import type { Operation, OperationResult } from '#src/config/agent.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -53,6 +54,8 @@ const LIBVIRT_RETRY: Millis = 500;
 /** How long a stop waits for the guest's state to be recorded. A stop must succeed even without the other nodes. */
 const FLUSH_WAIT: Millis = 5_000;
 const STORAGE_WAIT: Millis = 120_000;
+/** How long the rest of a takeover precedes the record of a started guest. Firmware state is recorded at this interval too. */
+const RECORD_WAIT: Millis = 5_000;
 
 interface StartPlan {
   readonly operation: Operation;
@@ -67,6 +70,22 @@ export function createGuestLifecycle(deps: GuestLifecycleDeps): NodeGuestLifecyc
   const incoming = new Set<string>();
   /** The deadlines of the stops in progress, by guest. A failed stop keeps an expired entry. */
   const stopDeadlines = new Map<string, Millis>();
+
+  let takeover: PromiseWithResolvers<void> | undefined;
+
+  /**
+   * A record costs as much as the next start. After a crash, the previous record causes the same search for newer images,
+   * so the guest's rounds can wait for the remaining starts.
+   */
+  function record(guest: string, booted: StartPlan['booted']): void {
+    const hasCrashed = (usageRecord(deps.ledger(), guest) ?? { isStopped: true }).isStopped !== true;
+    if (hasCrashed && isTakingOver(deps.ledger(), deps.config(), deps.self)) {
+      takeover ??= Promise.withResolvers();
+      const { promise } = takeover;
+      void synchronizer.exclusive(guest, () => waitAtMost(clock, RECORD_WAIT, promise));
+    }
+    void synchronizer.sync(guest, 'flush', booted);
+  }
 
   async function whyOnlyCopy(guest: string): Promise<string | undefined> {
     const [deleted] = (await deps.deletedImages?.(guest)) ?? [];
@@ -142,7 +161,7 @@ export function createGuestLifecycle(deps: GuestLifecycleDeps): NodeGuestLifecyc
         const plan = there === undefined ? await planStart(operation) : `it ${runsThere(there)}`;
         if (typeof plan === 'string') return refused(plan);
         const result = await run(withTimeLeft(plan.operation, began));
-        if (result.ok) void synchronizer.sync(name, 'flush', plan.booted);
+        if (result.ok) record(name, plan.booted);
         return result;
       } finally {
         await notes.done(name, 'start');
@@ -198,6 +217,10 @@ export function createGuestLifecycle(deps: GuestLifecycleDeps): NodeGuestLifecyc
     isStopping: () => [...stopDeadlines.values()].some((deadline) => clock.now() < deadline),
     follow() {
       void notes.managed(deps.config());
+      if (takeover !== undefined && !isTakingOver(deps.ledger(), deps.config(), deps.self)) {
+        takeover.resolve();
+        takeover = undefined;
+      }
       const guests = guestsOf(deps.config());
       for (const name of incoming) {
         const entry = serviceEntry(deps.ledger(), guests.get(name)?.service ?? '');

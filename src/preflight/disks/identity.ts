@@ -20,8 +20,8 @@ export interface IdentityDeps {
 export interface DiskIdentities {
   /** Examines the disks whose last result is older than `maxAge`, except on storage that hangs. Never rejects. */
   refresh(sources: readonly string[], maxAge: Millis): Promise<void>;
-  /** Examines the disks now. Returns the error if their storage does not respond in time. Never rejects. */
-  require(sources: readonly string[], timeout: Millis): Promise<Error | undefined>;
+  /** Examines the disks now, unless they were found `since` that time. Returns the error of slow storage. Never rejects. */
+  require(sources: readonly string[], timeout: Millis, since?: Millis): Promise<Error | undefined>;
   /** The last result. A disk that is missing or was never examined is identified by its name alone. */
   of(source: string): DiskIdentity;
   /** The disk's path without symbolic links. Undefined if the disk is missing or was never examined. */
@@ -152,6 +152,11 @@ export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
     return [...new Set([...keys, ...ofFiles.filter((key) => key.startsWith('inode '))])];
   }
 
+  function fingerprintOf(source: string, since: Millis): Fingerprint | undefined {
+    const result = results.get(pathOf(source));
+    return result?.exists === true && result.at >= since ? result.fingerprint : undefined;
+  }
+
   return {
     async refresh(sources, maxAge) {
       const now = clock.now();
@@ -163,15 +168,15 @@ export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
       });
       await refreshPaths((await pathsOf(outdated)).filter(isResponsive), maxAge);
     },
-    require: async (sources, timeout) => examineStack(await pathsOf(sources), timeout),
+    async require(sources, timeout, since = Infinity) {
+      const due = sources.filter((source) => fingerprintOf(source, since) === undefined);
+      return examineStack(await pathsOf(due), timeout);
+    },
     pathOf(source) {
       const result = results.get(pathOf(source));
       return result?.exists === true ? result.resolved : undefined;
     },
-    fingerprintOf(source, since) {
-      const result = results.get(pathOf(source));
-      return result?.exists === true && result.at >= since ? result.fingerprint : undefined;
-    },
+    fingerprintOf,
     absenceOf(source, since) {
       const result = results.get(pathOf(source));
       return result?.exists === false && result.at >= since ? result : undefined;
