@@ -43,7 +43,7 @@ let execa: Promise<Execa> | undefined;
 
 /** Runs `fork` without OOM protection. `fork` must create its child synchronously. */
 type Unsheltered = <T>(fork: () => T) => T;
-const unsheltered = createOomUnprotected();
+export const unsheltered = createOomUnprotected();
 
 /** Loads the library in advance, so that the first fence does not wait for a disk that may be failing. */
 export function preloadSpawn(): Promise<Execa> {
@@ -89,10 +89,8 @@ function spawned(child: ChildProcess, pid: number, exit: Promise<Exit>): Spawned
   const input = child.stdin as Socket | null;
   // The program may already have exited when its input is closed.
   input?.on('error', () => {});
-  // The child has not been reaped yet, so it is in /proc even if it has already exited.
-  const startTicks = readProcess(pid)?.startTicks ?? 0;
   return {
-    process: { pid, startTicks },
+    process: identify(pid),
     exit,
     unref() {
       child.unref();
@@ -100,6 +98,11 @@ function spawned(child: ChildProcess, pid: number, exit: Promise<Exit>): Spawned
     },
     closeInput: () => void input?.destroy(),
   };
+}
+
+/** A child that has not been reaped is in /proc, even if it has already exited. */
+export function identify(pid: number): ProcessId {
+  return { pid, startTicks: readProcess(pid)?.startTicks ?? 0 };
 }
 
 function readLines(stream: Readable | null, line: (text: string) => void): void {

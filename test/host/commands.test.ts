@@ -33,6 +33,37 @@ describe('running a command', () => {
     });
   });
 
+  it('gives a program no further descriptors, and the default handling of all signals', async () => {
+    const status = await commands.run({
+      file: '/bin/cat',
+      args: ['/proc/self/status'],
+      env,
+      timeout: 30_000,
+    });
+    expect(status).toMatchObject({ stdout: expect.stringMatching(/^SigBlk:\s0+\nSigIgn:\s0+$/m) });
+    // A command with input is forked by Node.js.
+    const list = { file: '/bin/ls', args: ['/proc/self/fd'], env, timeout: 30_000 };
+    expect(await commands.run(list)).toEqual(await commands.run({ ...list, input: '' }));
+  });
+
+  it('passes any text as an argument or a variable, and collects concurrent exits', async () => {
+    const texts = ['', 'größe 🙂', 'a=b\n"c"', 'x'.repeat(20_000)];
+    const runs = Array.from({ length: 40 }, (_, code) => ({ code, text: texts[code % texts.length] ?? '' }));
+    const outcomes = runs.map(({ code, text }) => {
+      const args = ['-c', `printf %s "$1"; printf %s "$TEXT" >&2; exit ${code}`, 'sh', text];
+      return commands.run({ file: '/bin/sh', args, env: { TEXT: text }, timeout: 30_000 });
+    });
+    expect(await Promise.all(outcomes)).toEqual(
+      runs.map(({ code, text }) => ({ kind: 'exited', code, stdout: text, stderr: text })),
+    );
+  });
+
+  it('runs a script that names no interpreter', async () => {
+    const file = join(directory, 'plain');
+    await writeFile(file, 'echo plain', { mode: 0o755 });
+    expect(await commands.run({ file, args: [], env, timeout: 30_000 })).toMatchObject({ stdout: 'plain\n' });
+  });
+
   it('passes input to the command, which is empty by default', async () => {
     const given = await commands.run({ file: 'cat', args: [], env, input: 'passwd=x', timeout: 30_000 });
     expect(given).toMatchObject({ kind: 'exited', code: 0, stdout: 'passwd=x' });

@@ -1,12 +1,15 @@
 /** The worker thread that creates child processes. See spawner.ts. */
 import { parentPort } from 'node:worker_threads';
 import { hostError } from '#src/host/host-error.ts';
+import { spawnDirectly } from '#src/host/posix-spawn.ts';
 import {
   canceledStart,
+  identify,
   MissingProgramError,
   preloadSpawn,
   type Spawned,
   spawnGroup,
+  unsheltered,
 } from '#src/host/spawn.ts';
 import { inExclusiveTurn } from '#src/host/spawn-turns.ts';
 import { keepHeapSmall } from './small-heap.ts';
@@ -18,17 +21,19 @@ const queued = new Set<number>();
 async function run(id: number, spec: ThreadSpec): Promise<void> {
   const report = (message: SpawnReport): void => parentPort?.postMessage([id, message]);
   const stdout = spec.stdout ?? { lines: (text: string) => report({ kind: 'line', text }) };
-  let child: Spawned;
+  let child: Spawned | number;
   try {
     queued.add(id);
     // Cancellations are received between two turns.
-    child = await inExclusiveTurn(() =>
-      queued.delete(id) ? spawnGroup({ ...spec, stdout }) : Promise.reject(canceledStart(spec)),
-    );
+    child = await inExclusiveTurn(async () => {
+      if (!queued.delete(id)) throw canceledStart(spec);
+      return unsheltered(() => spawnDirectly({ ...spec, stdout })) ?? spawnGroup({ ...spec, stdout });
+    });
   } catch (error) {
     const { code, message } = hostError(error, `start ${spec.file}`);
     return report({ kind: 'not-started', code, message, missing: error instanceof MissingProgramError });
   }
+  if (typeof child === 'number') return report({ kind: 'started', process: identify(child), mustReap: true });
   children.set(id, child);
   report({ kind: 'started', process: child.process });
   report({ kind: 'exited', exit: await child.exit });

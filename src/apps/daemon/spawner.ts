@@ -5,6 +5,7 @@
 import { Worker } from 'node:worker_threads';
 import { HostError, type ProcessId } from '#src/base/ports.ts';
 import { programFile } from '#src/host/installation.ts';
+import { reap } from '#src/host/posix-spawn.ts';
 import { type Exit, MissingProgramError, type Spawn, type SpawnSpec } from '#src/host/spawn.ts';
 
 /** Without `stdout`, the output is reported line by line. */
@@ -16,7 +17,8 @@ export type SpawnRequest = { readonly id: number } & (
 );
 
 export type SpawnReport =
-  | { readonly kind: 'started'; readonly process: ProcessId }
+  /** With `mustReap`, no exit is reported, because only the main thread receives SIGCHLD. */
+  | { readonly kind: 'started'; readonly process: ProcessId; readonly mustReap?: true }
   | {
       readonly kind: 'not-started';
       readonly code: string;
@@ -34,11 +36,26 @@ export function createSpawner(): Spawn {
   const thread = new Worker(programFile('daemon/spawn-thread'));
   const listeners = new Map<number, (report: SpawnReport) => void>();
   const send = (request: SpawnRequest): void => thread.postMessage(request);
+  /** The request for each PID. */
+  const unreaped = new Map<number, number>();
   let lastId = 0;
 
-  thread.on('message', ([id, report]: [number, SpawnReport]) => {
+  function receive(id: number, report: SpawnReport): void {
     listeners.get(id)?.(report);
     if (report.kind === 'exited' || report.kind === 'not-started') listeners.delete(id);
+    if (report.kind === 'started' && report.mustReap) collect(report.process.pid, id);
+  }
+
+  function collect(pid: number, id: number): void {
+    const exit = reap(pid);
+    if (exit === undefined) return void unreaped.set(pid, id);
+    unreaped.delete(pid);
+    receive(id, { kind: 'exited', exit });
+  }
+
+  thread.on('message', ([id, report]: [number, SpawnReport]) => receive(id, report));
+  process.on('SIGCHLD', () => {
+    for (const [pid, id] of unreaped) collect(pid, id);
   });
 
   return ({ file, args, env, input, stdout, stderr, cancel }) =>
