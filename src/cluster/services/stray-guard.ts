@@ -8,15 +8,17 @@ import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { createStrayWatch, type StrayWatch, type StrayWatchDeps } from '#src/cluster/services/stray-watch.ts';
+import {
+  createStrayWatch,
+  type StrayWatch,
+  type StrayWatchDeps,
+  TURN_MS,
+} from '#src/cluster/services/stray-watch.ts';
 import type { AgentRegistry, ManagedUnits, UnitAccess } from '#src/config/agent.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-
-/** How often the drop-ins of the managed units are verified. */
-const VERIFY_MS: Millis = 10_000;
 
 export function createStrayGuard(
   { self, agents, ports, guardUnits }: NodeDeps,
@@ -41,20 +43,24 @@ export function createStrayGuard(
     if (started) guardUnits?.(managedUnits(services(), agents, membership.agreement.ledger, self.id));
   }
 
-  const loop = createLoop(ports.clock, () => {
+  /** This also verifies the drop-ins of the managed units. */
+  function turn(): Millis {
     follow();
-    return VERIFY_MS;
-  });
+    watch.probeDue();
+    return TURN_MS;
+  }
+
+  const loop = createLoop(ports.clock, turn, TURN_MS);
 
   return {
-    ...watch,
+    scan: watch.scan,
     follow,
     reloaded: follow,
     // This runs after the initial probes, which allow the units started by an earlier release to keep running.
     start() {
       started = true;
-      watch.start();
-      if (guardUnits !== undefined) loop.start();
+      follow();
+      loop.start();
     },
     stop() {
       loop.stop();

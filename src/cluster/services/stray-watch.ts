@@ -1,9 +1,9 @@
 /**
- * Probes this node for services that it does not own, one service at a time, and reports any that it finds to the
+ * Probes this node for services that it does not own, and reports any that it finds to the
  * coordinator. The coordinator does not act on the report alone, but probes the service again first (order-runner.ts).
  */
 import type { StrayCopy } from '#src/api/types/doctor.ts';
-import { type Clock, type Millis, pause, waitAtMost } from '#src/base/ports.ts';
+import { type Clock, type Millis, waitAtMost } from '#src/base/ports.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -11,6 +11,7 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
+import { createSlots } from '#src/resources/node/slots.ts';
 import { isSettledWithout } from '#src/resources/rules/service-record.ts';
 
 export interface StrayWatchDeps {
@@ -25,15 +26,18 @@ export interface StrayWatchDeps {
 }
 
 export interface StrayWatch {
-  start(): void;
+  /** Call this every TURN_MS. The probes of one turn share a wakeup, which costs more than the probe of a guest. */
+  probeDue(): void;
   /** Probes all services now without reporting to the coordinator. Returns what was found within the time limit. */
   scan(limit: Millis): Promise<{ readonly strays: readonly StrayCopy[]; readonly isComplete: boolean }>;
   stop(): void;
 }
 
-const ROUND_MS: Millis = 30_000;
+export const TURN_MS: Millis = 10_000;
+/** The number of turns in which each service is probed once. */
+const TURNS = 3;
 /** With many services a round takes longer instead of creating more load. */
-const SHORTEST_PAUSE_MS: Millis = 500;
+const MAX_PER_TURN = 20;
 const MAX_PARALLEL = 4;
 
 /** The report uses a key in place of the service id. */
@@ -42,6 +46,11 @@ export const STRAY_PREFIX = 'stray:';
 export function createStrayWatch(deps: StrayWatchDeps): StrayWatch {
   const { clock } = deps;
   const stopped = new AbortController();
+  const slots = createSlots(() => MAX_PARALLEL);
+  const inProgress = new Set<string>();
+  /** The probes that are due, times TURNS. */
+  let owed = 0;
+  let next = 0;
 
   function isWatched(service: string): boolean {
     const { ledger, activeView } = deps.agreement();
@@ -55,35 +64,35 @@ export function createStrayWatch(deps: StrayWatchDeps): StrayWatch {
     return resources.length > 0 && isWatched(service) ? resources : [];
   }
 
-  async function check(service: ServiceConfig): Promise<void> {
-    const resources = await find(service.id);
+  async function check(service: string): Promise<void> {
+    const resources = await find(service);
     const epoch = deps.agreement().activeView?.epoch;
     if (resources.length === 0 || epoch === undefined) return;
     const reason = resources.join(', ');
     await deps.sendReport({
       type: 'report',
       epoch,
-      service: STRAY_PREFIX + service.id,
+      service: STRAY_PREFIX + service,
       resource: '',
       reason,
     });
   }
 
-  async function run(): Promise<void> {
-    const inProgress = new Set<string>();
-    for (let turn = 0; !stopped.signal.aborted; turn += 1) {
-      const count = Math.max(deps.services().length, 1);
-      await pause(clock, Math.max(ROUND_MS / count, SHORTEST_PAUSE_MS), stopped.signal);
-      const service = deps.services()[turn % count];
-      // A few hung probes do not block the rest, and the limit keeps them from piling up.
-      if (service === undefined || inProgress.has(service.id) || inProgress.size >= MAX_PARALLEL) continue;
-      inProgress.add(service.id);
-      void check(service).finally(() => inProgress.delete(service.id));
-    }
-  }
-
   return {
-    start: () => void run(),
+    probeDue() {
+      const services = deps.services();
+      owed += Math.min(services.length, TURNS * MAX_PER_TURN);
+      for (; owed >= TURNS && services.length > 0; owed -= TURNS) {
+        const { id } = services[next++ % services.length] as ServiceConfig;
+        if (inProgress.has(id)) continue;
+        inProgress.add(id);
+        // A few hung probes do not block the rest, and the limit keeps them from piling up.
+        void slots
+          .acquire()
+          .then((release) => check(id).finally(release))
+          .finally(() => inProgress.delete(id));
+      }
+    },
     async scan(limit) {
       const found: StrayCopy[] = [];
       const queue = deps.services().values();

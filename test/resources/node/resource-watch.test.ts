@@ -117,7 +117,7 @@ it('a failure ends monitoring, and a request or an event triggers an immediate m
   await run(1);
   expect(seen).toEqual(['0:0/5', '1:0/5']);
   await run(120);
-  expect(seen).toEqual(['0:0/5', '1:0/5', '11:0/5']);
+  expect(seen).toEqual(['0:0/5', '1:0/5', '10:0/5']);
   expect(reports).toEqual(['failed not running: gone']);
 });
 
