@@ -28,6 +28,9 @@ const TMPFS_MAGIC = 0x01021994;
 const SHORT = 1024 * 1024;
 /** Kernel files that are served from memory, without any lock that hung storage could hold. */
 const KERNEL = /^\/(sys\/fs\/gfs2(\/[^/]+\/(id|withdraw))?|proc\/(uptime|\d+\/schedstat|xen\/capabilities))$/;
+/** The same applies to what identifies a block device. Each start of a guest reads these for all its disks. */
+const BLOCK_DEVICE =
+  /^\/(run\/udev\/data\/b[\d:]+|sys\/dev\/block\/[\d:]+(\/slaves|.*\/(dev|size|partition|wwid|dm\/(uuid|name)|loop\/\w+))?)$/;
 /** The result of a call that must fall back to regular file access. */
 const UNUSUAL = Symbol('unusual');
 
@@ -42,7 +45,7 @@ export function memoryFiles(files: Files, directory: string): Files {
   let writing = 0;
 
   function isInMemory(path: string): boolean {
-    if (!path.startsWith(`${directory}/`)) return KERNEL.test(path);
+    if (!path.startsWith(`${directory}/`)) return KERNEL.test(path) || BLOCK_DEVICE.test(path);
     isMemory ??= statfsSync(directory).type === TMPFS_MAGIC;
     return isMemory;
   }

@@ -1,10 +1,11 @@
 /** The subset of XDR (RFC 4506) that libvirt uses: four-byte big-endian words, and strings padded to whole words. */
 
 const WORD = 4;
+const ZEROS = Buffer.alloc(WORD);
 
 /** Signed and unsigned values have the same encoding. */
 export function word(value: number): Uint8Array {
-  const bytes = Buffer.alloc(WORD);
+  const bytes = Buffer.allocUnsafe(WORD);
   bytes.writeInt32BE(Math.trunc(value) | 0);
   return bytes;
 }
@@ -17,7 +18,7 @@ export function hyper(value: number): Uint8Array {
 
 export function text(value: string): Uint8Array {
   const bytes = Buffer.from(value);
-  return joined(word(bytes.length), bytes, Buffer.alloc(padding(bytes.length)));
+  return joined(word(bytes.length), bytes, ZEROS.subarray(0, padding(bytes.length)));
 }
 
 export function joined(...parts: readonly Uint8Array[]): Uint8Array {
@@ -40,18 +41,19 @@ export function createXdrReader(bytes: Uint8Array): XdrReader {
   const all = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   let at = 0;
 
-  function take(length: number): Buffer {
+  /** Returns the offset of the next value. */
+  function take(length: number): number {
     if (length < 0 || at + length > all.length) throw new RangeError('the message is truncated');
     at += length;
-    return all.subarray(at - length, at);
+    return at - length;
   }
 
   const reader: XdrReader = {
-    word: () => take(WORD).readInt32BE(),
-    hyper: () => Number(take(2 * WORD).readBigInt64BE()),
+    word: () => all.readInt32BE(take(WORD)),
+    hyper: () => Number(all.readBigInt64BE(take(2 * WORD))),
     text() {
       const length = reader.word();
-      const value = take(length).toString();
+      const value = all.toString('utf8', take(length), at);
       take(padding(length));
       return value;
     },
@@ -69,7 +71,7 @@ export function createXdrReader(bytes: Uint8Array): XdrReader {
       case 4:
         return reader.hyper();
       case 5:
-        return take(2 * WORD).readDoubleBE();
+        return all.readDoubleBE(take(2 * WORD));
       case TEXT_PARAMETER:
         return reader.text();
       default:

@@ -202,7 +202,7 @@ async function withoutLibvirt(guest: Guest, message: string): Promise<MonitorRes
       return { status: 'degraded', reason: `${message}; Xen does not respond either (xl list)` };
   }
   if (!isLocalQemu(uri) || operation.cancel.aborted) return unknown;
-  const trace = await findQemu(operation.ports.files, name);
+  const trace = await findQemu(operation.ports, name);
   switch (trace.kind) {
     case 'lives':
       // The guest's state is unknown, so a probe cannot report it as running.

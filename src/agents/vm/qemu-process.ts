@@ -1,5 +1,5 @@
 /** Finds a guest's QEMU process in /proc, for use when libvirt does not respond. */
-import { type Files, readText, readTextOrEmpty } from '#src/base/ports.ts';
+import { type Clock, type Files, type Millis, readText, readTextOrEmpty } from '#src/base/ports.ts';
 import { createSharedRuns } from '#src/base/queue.ts';
 
 export type QemuTrace =
@@ -16,29 +16,48 @@ const STARTERS = new Set(['libvirtd', 'virtqemud']);
 const BATCH_SIZE = 32;
 
 type Proc = Pick<Files, 'read' | 'list'>;
-/** PIDs by guest name. */
-type Qemus = ReadonlyMap<string, number>;
+type Ports = { readonly files: Proc; readonly clock: Pick<Clock, 'now'> };
+/** The command line of each PID, and when it was read. */
+type Scan = ReadonlyMap<string, { readonly at: Millis; readonly args: readonly string[] }>;
 
-const shareScan = createSharedRuns<Qemus>();
+/** The kernel does not reuse a PID within this time, so the starts of a takeover read only the new processes. */
+const REUSE_MS: Millis = 2_000;
+
+const shareScan = createSharedRuns<Scan>();
+const lastScans = new WeakMap<Proc, Scan>();
 
 /** Returns the PID of the guest's QEMU if its main thread is alive. Cheaper than {@link findQemu}, which proves absence. */
-export async function livingQemu(files: Proc, name: string): Promise<number | undefined> {
-  return (await shareScan(files, () => allQemus(files))).get(name);
+export async function livingQemu(ports: Ports, name: string): Promise<number | undefined> {
+  for (const [pid, { args }] of await shareScan(ports.files, () => scan(ports)))
+    if (guestOf(args) === name && guestOf(await commandLineOf(ports.files, pid)) === name) return Number(pid);
+  return undefined;
 }
 
-async function allQemus(files: Proc): Promise<Qemus> {
+async function scan({ files, clock }: Ports): Promise<Scan> {
+  const at = clock.now();
   const entries: readonly string[] = await files.list('/proc').catch(() => []);
   const skipped = new Set(entries.includes('2') ? await kernelThreads(files) : []);
   const pids = entries.filter((entry) => /^\d+$/.test(entry) && !skipped.has(entry));
-  const found = new Map<string, number>();
-  for (let at = 0; at < pids.length; at += BATCH_SIZE) {
-    const reads = pids.slice(at, at + BATCH_SIZE).map(async (pid) => {
-      const guest = guestOf(await commandLineOf(files, pid));
-      if (guest !== undefined) found.set(guest, Number(pid));
-    });
+  const found = new Map(
+    lastScans
+      .get(files)
+      ?.entries()
+      .filter(([, last]) => at - last.at < REUSE_MS && isFinal(last.args)),
+  );
+  const unread = pids.filter((pid) => !found.has(pid));
+  for (let index = 0; index < unread.length; index += BATCH_SIZE) {
+    const reads = unread
+      .slice(index, index + BATCH_SIZE)
+      .map(async (pid) => found.set(pid, { at, args: await commandLineOf(files, pid) }));
     await Promise.all(reads);
   }
+  lastScans.set(files, found);
   return found;
+}
+
+/** A child of libvirt may still become QEMU, and a process has no command line while it executes another program. */
+function isFinal(args: readonly string[]): boolean {
+  return args.length > 0 && !isStarter({ program: '', args });
 }
 
 /** Most processes of a server with many CPUs are kernel threads. In a container, PID 2 is an ordinary process. */
@@ -48,10 +67,11 @@ async function kernelThreads(files: Proc): Promise<readonly string[]> {
 }
 
 /** Only for qemu:///system. Proves that no QEMU exists by reading every process on the host in turn. */
-export async function findQemu(files: Proc, name: string): Promise<QemuTrace> {
+export async function findQemu(ports: Ports, name: string): Promise<QemuTrace> {
+  const { files } = ports;
   // Try the shared scan first. When libvirt is unresponsive, the host is busy and all guests are checked concurrently,
   // so the slow scan below could time out.
-  const living = await livingQemu(files, name);
+  const living = await livingQemu(ports, name);
   if (living !== undefined) return { kind: 'lives', pid: living };
   let pids: readonly string[];
   try {

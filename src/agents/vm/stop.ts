@@ -220,7 +220,7 @@ async function conclude(guest: Guest, observation: Observation): Promise<Operati
       return guest.left() <= 0 ? timedOutResult(description) : undefined;
     }
     case 'silent': {
-      if (isLocalQemu(guest.uri) && (await findQemu(guest.operation.ports.files, guest.name)).kind === 'gone')
+      if (isLocalQemu(guest.uri) && (await findQemu(guest.operation.ports, guest.name)).kind === 'gone')
         return { ok: true };
       if (guest.cancelled()) return failed(`canceled; ${observation.message}`);
       if (observation.missing) return failed(observation.message);

@@ -32,14 +32,14 @@ export async function strayGuest(guest: Guest): Promise<string | undefined> {
 }
 
 async function findStray({ uri, name, driver, operation }: Guest): Promise<string | undefined> {
-  const { commands, files } = operation.ports;
+  const { commands } = operation.ports;
   if (driver.ownsGuests) {
     const domain = await xenDomain(commands, name);
     if (domain === undefined) return 'cannot determine whether the guest exists in Xen: xl list failed';
     if (domain === 'absent' || domain === 'missing') return undefined;
     return 'libvirt reports that the guest is not running, but Xen has a domain with its name (see xl list)';
   }
-  const pid = isLocalQemu(uri) ? await livingQemu(files, name) : undefined;
+  const pid = isLocalQemu(uri) ? await livingQemu(operation.ports, name) : undefined;
   if (pid === undefined) return undefined;
   return `libvirt reports that the guest is not running, but a QEMU process with its name exists (pid ${pid})`;
 }

@@ -142,6 +142,7 @@ describe('/proc', () => {
       },
     };
   }
+  const clock = { now: () => 0 };
   const QEMU = (name: string) =>
     [
       'qemu-system-x86',
@@ -167,8 +168,8 @@ describe('/proc', () => {
   ] as const)('shows %s', async (_what, processes, trace) => {
     const files =
       Object.keys(processes).length === 0 ? { ...proc({}), list: async () => [] } : proc(processes);
-    expect(await findQemu(files, 'g1')).toMatchObject(trace);
-    expect(await livingQemu(files, 'g1')).toBe('pid' in trace ? trace.pid : undefined);
+    expect(await findQemu({ files, clock }, 'g1')).toMatchObject(trace);
+    expect(await livingQemu({ files, clock }, 'g1')).toBe('pid' in trace ? trace.pid : undefined);
   });
 
   it.each([
@@ -178,8 +179,8 @@ describe('/proc', () => {
     const base = proc({ 2: [program], 9: QEMU('g2'), 92: QEMU('g1') });
     const read: Files['read'] = async (path) =>
       path.endsWith('/children') ? Buffer.from('3 92 ') : base.read(path);
-    expect(await livingQemu({ ...base, read }, 'g1')).toBe(child);
-    expect(await livingQemu({ ...base, read }, 'g2')).toBe(9);
+    expect(await livingQemu({ files: { ...base, read }, clock }, 'g1')).toBe(child);
+    expect(await livingQemu({ files: { ...base, read }, clock }, 'g2')).toBe(9);
   });
 
   it('is read twice for thirty concurrent queries, and no result predates its query', async () => {
@@ -192,10 +193,33 @@ describe('/proc', () => {
         return proc(processes).list();
       },
     };
-    const first = livingQemu(files, 'g0');
+    const first = livingQemu({ files, clock }, 'g0');
     processes[92] = QEMU('g7');
-    const others = Array.from({ length: 29 }, (_, index) => livingQemu(files, `g${index + 1}`));
+    const others = Array.from({ length: 29 }, (_, index) => livingQemu({ files, clock }, `g${index + 1}`));
     const found = await Promise.all([first, ...others]);
     expect([found.indexOf(92), found.filter(Boolean).length, lists]).toEqual([7, 1, 2]);
+  });
+
+  it('reads a process again only if it may have become or ceased to be that QEMU', async () => {
+    let now = 0;
+    const processes: Record<number, readonly [string, ...string[]]> = {
+      6: ['rpc-worker', '/usr/sbin/virtqemud'],
+      7: ['init', 'init'],
+      92: QEMU('g2'),
+    };
+    const reads: string[] = [];
+    const read: Files['read'] = (path) => {
+      reads.push(path);
+      return proc(processes).read(path);
+    };
+    const ports = { files: { read, list: () => proc(processes).list() }, clock: { now: () => now } };
+    expect(await livingQemu(ports, 'g1')).toBeUndefined();
+    Object.assign(processes, { 6: QEMU('g1'), 92: ['qemu-system-x86'], 93: QEMU('g3') });
+    const found = await Promise.all(['g1', 'g2', 'g3'].map((guest) => livingQemu(ports, guest)));
+    expect(found).toEqual([6, undefined, 93]);
+    expect(reads.filter((path) => path === '/proc/7/cmdline')).toHaveLength(1);
+    processes[7] = QEMU('g4');
+    now = 2_000;
+    expect(await livingQemu(ports, 'g4')).toBe(7);
   });
 });

@@ -1,9 +1,12 @@
 /** The checks before a guest starts: a guest that is running in libvirt on another node is not started. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { createVmAgent } from '#src/agents/vm/vm.ts';
+import { createQueue } from '#src/base/queue.ts';
 import { guardGuests } from '#src/cluster/guests/guarded-agents.ts';
 import { createGuestLifecycle } from '#src/cluster/guests/lifecycle.ts';
 import type { Operation, OperationResult } from '#src/config/agent.ts';
+import { UNTOUCHED } from '#src/resources/rules/service-record.ts';
 import { virshPorts } from '#test/libvirt/ports.ts';
 
 const START = {
@@ -143,4 +146,62 @@ test.each([
   } as never);
   const operation = { ...START, isGraceful: () => canWait };
   expect(await lifecycle.stop(operation, async () => ({ ok: true }))).toMatchObject(result);
+});
+
+test.each([
+  ['after the takeover', {}, 'started', []],
+  ['when its wait has ended', {}, 'starting', []],
+  [
+    'immediately after a clean stop, because nothing would search for newer images',
+    { isStopped: true },
+    'starting',
+    ['flush'],
+  ],
+] as const)('a guest that starts among many is recorded %s', async (_, usage, later, early) => {
+  const ids = ['vm:a', 'vm:b', 'vm:c'];
+  const ledgerWith = (state: string) =>
+    new Map<string, unknown>([
+      ['guest-usage:web', { value: { by: 'n2', since: 0, disks: [], consoles: [], ...usage } }],
+      ...ids.map((id) => [id, { value: { ...UNTOUCHED, state, owner: 1, since: 0, why: '' } }] as const),
+    ]);
+  let ledger = ledgerWith('starting');
+  const timers: (() => void)[] = [];
+  const recorded: string[] = [];
+  const enqueue = createQueue();
+  const lifecycle = createGuestLifecycle({
+    self: 1,
+    ledger: () => ledger,
+    config: () => ({ services: ids.map((id) => ({ id, resources: [] })) }),
+    notes: { admit: async () => {}, done: async () => {}, managed: async () => {} },
+    synchronizer: {
+      sync: (_guest: string, purpose: string) => enqueue(async () => ({ order: recorded.push(purpose) })),
+      exclusive: (_guest: string, work: () => Promise<void>) => enqueue(work),
+    },
+    peers: { collect: async () => undefined },
+    devices: { refusal: async () => undefined },
+    runsOn: async () => undefined,
+    ports: {
+      clock: {
+        now: () => 0,
+        after(_delay: number, fire: () => void) {
+          timers.push(fire);
+          return () => {};
+        },
+      },
+      files: { read: async () => undefined },
+    },
+  } as never);
+  await lifecycle.start(START, async () => {
+    recorded.length = 0;
+    return { ok: true };
+  });
+  ledger = ledgerWith('starting');
+  lifecycle.follow();
+  await nextTurn();
+  expect(recorded).toEqual(early);
+  ledger = ledgerWith(later);
+  lifecycle.follow();
+  if (later === 'starting') for (const fire of timers) fire();
+  await nextTurn();
+  expect(recorded).toEqual(['flush']);
 });

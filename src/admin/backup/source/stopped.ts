@@ -42,7 +42,7 @@ export async function exportStopped(
   );
 
   async function version(): Promise<string> {
-    if ((await livingQemu(files, guest)) !== undefined)
+    if ((await livingQemu({ files, clock }, guest)) !== undefined)
       fail(`the guest is running, although its service was stopped; see picket why ${guest}`);
     return (await Promise.all(copies.map((copy) => copy.version()))).join();
   }
