@@ -28,7 +28,8 @@ export type Fact<T> = ReturnType<typeof defineFact<T>>;
 
 export function defineFact<T>(rules: FactRules<T>) {
   const { normalize = (value: T): T => value, bootOf } = rules;
-  const key = (node: NodeId): string => `${rules.prefix}:${node}`;
+  const keys = new Map<NodeId, string>();
+  const key = (node: NodeId): string => keys.getOrInsertComputed(node, () => `${rules.prefix}:${node}`);
   const kind = recordKind((stored) => {
     const path = invalidPath(rules.schema, stored);
     if (path === undefined) return { value: normalize(stored as T) };
@@ -43,10 +44,11 @@ export function defineFact<T>(rules: FactRules<T>) {
     return value === undefined || bootOf === undefined || bootOf(value) === boot ? value : undefined;
   }
 
+  /** `value` must be normalized. */
   function isStored(ledger: Records, node: NodeId, value: T): boolean {
     if (kind.isInvalid(ledger.get(key(node))?.value)) return false;
     const stored = ofBoot(ledger, node, bootOf?.(value));
-    return stored === undefined ? rules.isEmpty?.(value) === true : sameJson(normalize(value), stored);
+    return stored === undefined ? rules.isEmpty?.(value) === true : sameJson(value, stored);
   }
 
   return { ...rules, normalize, key, kind, read, ofBoot, isStored };

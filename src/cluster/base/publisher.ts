@@ -52,8 +52,10 @@ export function createPublisher(deps: PublisherDeps) {
     let cancelRetry: Cancel = () => {};
 
     function unstored(ledger: Ledger): T | undefined {
-      const value = all.has(publication) && deps.epoch() !== undefined ? source() : undefined;
-      return value === undefined || fact.isStored(ledger, self, value) ? undefined : value;
+      const current = all.has(publication) && deps.epoch() !== undefined ? source() : undefined;
+      if (current === undefined) return undefined;
+      const value = fact.normalize(current);
+      return fact.isStored(ledger, self, value) ? undefined : value;
     }
 
     function update(): void {
@@ -67,7 +69,7 @@ export function createPublisher(deps: PublisherDeps) {
         settled.add(publication);
         return;
       }
-      const report = factReport(epoch, fact.key(self), fact.normalize(value));
+      const report = factReport(epoch, fact.key(self), value);
       const text = JSON.stringify(report);
       if (text === lastSent) return;
       lastSent = text;

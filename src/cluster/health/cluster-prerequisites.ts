@@ -46,8 +46,9 @@ export function createClusterPrerequisites(
   reevaluateAfter(FIRST_REPORT_MS);
   onChange(PREREQUISITES, (node, before) => {
     for (const { id: service } of deps.config().services.filter(isNeeded)) {
-      const isOnlyNode = view.members.every(({ id }) => canStartNow(id, service) === (id === node));
-      if (!isOnlyNode || canStart(node, service, before)) continue;
+      if (canStart(node, service, before)) continue;
+      // Only the first usable node begins a wait.
+      if (view.members.some(({ id }) => canStartNow(id, service) !== (id === node))) continue;
       settlesAt.set(service, clock.now() + SECOND_COPY_MS);
       reevaluateAfter(SECOND_COPY_MS, () => view.members.some(({ id }) => !canStartNow(id, service)));
     }

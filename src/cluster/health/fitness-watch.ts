@@ -33,21 +33,6 @@ interface UnfitGuest {
   readonly findings: readonly FitnessFinding[];
 }
 
-export interface FitnessWatch {
-  /** Checks the requirements now and then periodically. Must be called again when the configuration changes. */
-  start(): void;
-  /** Runs the cheap and the expensive checks now, and waits briefly until all members have the result. */
-  refresh(): Promise<void>;
-  /** The findings that this node would publish with that configuration. */
-  predict(config: ClusterConfig): Promise<FitnessRecord>;
-  /** Replaces the findings about the storage of a guest. */
-  storageChecked(guest: string, findings: readonly FitnessFinding[]): void;
-  /** Replaces all findings of the standby checks. */
-  standbyChecked(unfit: readonly UnfitGuest[]): void;
-  warnings(): readonly Condition[];
-  stop(): void;
-}
-
 const INTERVAL_MS: Millis = 20_000;
 /** A change must be seen twice, because a package upgrade removes files for a moment. */
 const CONFIRM_MS: Millis = 3_000;
@@ -65,7 +50,9 @@ const TIMED_OUT: FitnessFinding = {
 };
 const OFF = unchecked('the host checks are not running');
 
-export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
+export type FitnessWatch = ReturnType<typeof createFitnessWatch>;
+
+export function createFitnessWatch(deps: FitnessWatchDeps) {
   const { self, boot, clock } = deps;
   const node = deps.nodeName(self);
   const storage = new Map<string, UnfitGuest>();
@@ -163,31 +150,36 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
   }
 
   return {
-    start() {
+    /** Checks the requirements now and then periodically. Must be called again when the configuration changes. */
+    start(): void {
       isRunning = true;
       void check();
     },
-    async refresh() {
+    /** Runs the cheap and the expensive checks now, and waits briefly until all members have the result. */
+    async refresh(): Promise<void> {
       if (!isRunning) return;
       await check(true);
       await published.flush();
     },
-    async predict(config) {
+    /** The findings that this node would publish with that configuration. */
+    async predict(config: ClusterConfig): Promise<FitnessRecord> {
       const result = await deps.check('all', config);
       return recordOf(config, withoutDuplicates(result?.unmet ?? []), result === undefined);
     },
-    storageChecked(guest, findings) {
+    /** Replaces the findings about the storage of a guest. */
+    storageChecked(guest: string, findings: readonly FitnessFinding[]): void {
       const current = findings.map(named);
       if (sameJson(current, storage.get(guest)?.findings ?? [])) return;
       if (current.length === 0) storage.delete(guest);
       else storage.set(guest, { guest, findings: current });
       publish();
     },
-    standbyChecked(unfit) {
+    /** Replaces all findings of the standby checks. */
+    standbyChecked(unfit: readonly UnfitGuest[]): void {
       standby = unfit.map(({ guest, findings }) => ({ guest, findings: findings.map(named) }));
       publish();
     },
-    warnings() {
+    warnings(): readonly Condition[] {
       const services = ofServices().filter(([service]) => isStandby(service));
       const ofGuests = [...standby, ...storage.values()].flatMap(({ guest, findings }) =>
         findings
@@ -208,7 +200,7 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
         ),
       ];
     },
-    stop() {
+    stop(): void {
       isRunning = false;
       run += 1;
       timer();

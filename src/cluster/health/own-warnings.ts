@@ -1,25 +1,14 @@
 /** Publishes this node's warnings about itself to the other members, once they have persisted for two checks. */
+
 import { sameJson } from '#src/base/json.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type GuardDeps, unguarded } from '#src/cluster/base/guard.ts';
-import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
-import {
-  OWN_WARNINGS,
-  type StoredWarning,
-  type WarningsRecord,
-  warningsOf,
-  warningsRecord,
-} from '#src/cluster/ledger/warning-records.ts';
+import { createLoop } from '#src/cluster/base/monitor.ts';
+import { OWN_WARNINGS, type StoredWarning, warningsOf } from '#src/cluster/ledger/warning-records.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
+import { identityOf } from '#src/conditions/fault.ts';
 import type { Condition } from '#src/conditions/types.ts';
-
-export interface OwnWarnings extends Monitor {
-  /** When each warning first appeared, by its text, in wall-clock ms. */
-  readonly since: ReadonlyMap<string, Millis>;
-  /** Publishes the current warnings without the second check, and waits briefly until all members have them. */
-  publish(): Promise<void>;
-}
 
 type Warnings = readonly StoredWarning[];
 
@@ -38,20 +27,11 @@ export function isSharedResourceWarning(warning: Condition): boolean {
 }
 
 /** Each warning is confirmed separately, so that one whose text keeps changing does not delay the others. */
-function confirmed(found: Warnings, seen: Warnings, published: Warnings): WarningsRecord {
-  const isIn = (all: Warnings, one: StoredWarning): boolean =>
-    all.some(({ text, steps, since }) => sameJson([text, steps, since], [one.text, one.steps, one.since]));
+function confirmed(found: Warnings, seen: Warnings, published: Warnings): Warnings {
+  const isIn = (all: Warnings, one: StoredWarning): boolean => all.some((other) => sameJson(one, other));
   const stable = found.filter((one) => isIn(seen, one));
-  const changing = [...found, ...seen].filter((one) => !isIn(stable, one));
-  const kept = published.filter(
-    (one) =>
-      !isIn(stable, one) &&
-      changing.some(
-        ({ code, service, resource }) =>
-          code === one.code && service === one.service && resource === one.resource,
-      ),
-  );
-  return warningsRecord([...stable, ...kept]);
+  const changing = new Set([...found, ...seen].filter((one) => !isIn(stable, one)).map(identityOf));
+  return [...stable, ...published.filter((one) => !isIn(stable, one) && changing.has(identityOf(one)))];
 }
 
 /** The other nodes detect the warnings of `findMore` on their own, so only their start time is tracked. */
@@ -59,35 +39,39 @@ export function createOwnWarnings(
   deps: NodeContext & GuardDeps,
   find: () => readonly Condition[],
   findMore: () => readonly Condition[],
-): OwnWarnings {
+) {
   const { self, ledger, guard = unguarded } = deps;
   const since = new Map<string, Millis>();
-  let seen: WarningsRecord | undefined;
-  let lasting: WarningsRecord | undefined;
-  const loop = createLoop(
+  let seen: Warnings | undefined;
+  let lasting: Warnings | undefined;
+  // Several sources depend on time or on the reporter's state, and report no changes.
+  const { start, stop } = createLoop(
     deps.clock,
     guard(check, () => CHECK_INTERVAL_MS),
   );
-  const published = deps.publisher.add(OWN_WARNINGS, () => lasting);
+  const published = deps.publisher.add(OWN_WARNINGS, () => lasting && { warnings: lasting });
 
   function check(): Millis {
     const own = find();
-    const texts = new Set([...own, ...findMore()].map(({ text }) => text));
-    for (const text of since.keys()) if (!texts.has(text)) since.delete(text);
-    for (const text of texts) if (!since.has(text)) since.set(text, deps.clock.wall());
-    const found = warningsRecord(own.map((one) => ({ since: since.get(one.text) ?? 0, ...one })));
-    if (seen !== undefined)
-      lasting = confirmed(found.warnings, seen.warnings, lasting?.warnings ?? warningsOf(ledger(), self));
+    const present = new Set([...own, ...findMore()].map(identityOf));
+    for (const identity of since.keys()) if (!present.has(identity)) since.delete(identity);
+    for (const identity of present) since.getOrInsert(identity, deps.clock.wall());
+    const { warnings: found } = OWN_WARNINGS.normalize({
+      warnings: own.map((one) => ({ since: since.get(identityOf(one)), ...one })),
+    });
+    if (seen !== undefined) lasting = confirmed(found, seen, lasting ?? warningsOf(ledger(), self));
     seen = found;
     published.update();
     return CHECK_INTERVAL_MS;
   }
 
   return {
-    start: loop.start,
-    stop: loop.stop,
+    start,
+    stop,
+    /** When each warning first appeared, by its `identityOf`, in wall-clock ms. */
     since,
-    publish() {
+    /** Publishes the current warnings without the second check, and waits briefly until all members have them. */
+    publish(): Promise<void> {
       check();
       lasting = seen;
       return published.flush();

@@ -4,12 +4,6 @@ import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Incarnation, NodeId } from '#src/membership/types.ts';
 
-export interface RestartWatch {
-  /** Called when a new start of that node's daemon is detected. A planned restart is not counted. */
-  started(node: NodeId, incarnation: Incarnation, planned?: boolean): void;
-  warnings(): readonly Condition[];
-}
-
 /** Starts within this time of each other form a series. The warning lasts this long after the last start. */
 const SERIES_WINDOW: Millis = 10 * 60_000;
 /** The number of unannounced restarts that causes a warning. */
@@ -25,13 +19,11 @@ interface Series {
   readonly at: Millis;
 }
 
-export function createRestartWatch(
-  nodeName: (id: NodeId) => string,
-  clock: Pick<Clock, 'wall'>,
-): RestartWatch {
+export function createRestartWatch(nodeName: (id: NodeId) => string, clock: Pick<Clock, 'wall'>) {
   const all = new Map<NodeId, Series>();
   return {
-    started(node, { boot, count }, planned = false) {
+    /** Called when a new start of that node's daemon is detected. A planned restart is not counted. */
+    started(node: NodeId, { boot, count }: Incarnation, planned = false): void {
       const at = clock.wall();
       const before = all.get(node);
       const continuesSeries = before?.boot === boot && before.last < count && at - before.at < SERIES_WINDOW;
@@ -39,7 +31,7 @@ export function createRestartWatch(
       else if (planned) all.set(node, { ...before, first: before.first + 1, last: count });
       else all.set(node, { ...before, last: count, at });
     },
-    warnings: () =>
+    warnings: (): readonly Condition[] =>
       [...all].flatMap(([node, { first, last, since, at }]) =>
         last - first < MIN_RESTARTS || clock.wall() - at >= SERIES_WINDOW
           ? []

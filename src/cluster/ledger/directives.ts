@@ -20,25 +20,7 @@ import {
   standbyKey,
 } from './directive-records.ts';
 
-export interface Directives {
-  lock(): DirectiveRecord | undefined;
-  maintenance(): DirectiveRecord | undefined;
-  /** The node's standby, whether set by an operator or for a reboot. */
-  standby(node: NodeId): DirectiveRecord | undefined;
-  /** The last directive to reboot the node. Undefined as soon as it is being lifted. */
-  reboot(node: NodeId): DirectiveRecord | undefined;
-  /** The reason that placement gives for skipping the node. Undefined if it is not in standby. */
-  standbyText(node: NodeId): string | undefined;
-  /** The directive that blocks starts, as text, if any. `inPlace` means a restart, which a lock allows. */
-  startsBlocked(inPlace?: boolean): string | undefined;
-  /** Records an operator's directive. `already` is true if an equivalent directive was active. */
-  issue(key: string, record: DirectiveRecord): WriteResult;
-  /**
-   * Records a change that the coordinator itself makes to a directive, including lifting it. Writes nothing if there is
-   * no change.
-   */
-  update(key: string, record: DirectiveRecord): WriteResult;
-}
+export type Directives = ReturnType<typeof createDirectives>;
 
 interface WriteResult {
   readonly already: boolean;
@@ -54,7 +36,7 @@ export interface DirectivesDeps {
   readonly changed: () => void;
 }
 
-export function createDirectives({ ledger, submit, changed }: DirectivesDeps): Directives {
+export function createDirectives({ ledger, submit, changed }: DirectivesDeps) {
   const current = new Map<string, DirectiveRecord | undefined>();
   /** The last directive for each key, so that the completion of an earlier write does not undo it. */
   const last = new Map<string, DirectiveRecord>();
@@ -100,23 +82,32 @@ export function createDirectives({ ledger, submit, changed }: DirectivesDeps): D
   }
 
   return {
-    lock: () => get(LOCK),
-    maintenance: () => get(MAINTENANCE),
+    lock: (): DirectiveRecord | undefined => get(LOCK),
+    maintenance: (): DirectiveRecord | undefined => get(MAINTENANCE),
+    /** The node's standby, whether set by an operator or for a reboot. */
     standby,
-    reboot: (node) => wanted(rebootKey(node)),
-    standbyText(node) {
+    /** The last directive to reboot the node. Undefined as soon as it is being lifted. */
+    reboot: (node: NodeId): DirectiveRecord | undefined => wanted(rebootKey(node)),
+    /** The reason that placement gives for skipping the node. Undefined if it is not in standby. */
+    standbyText(node: NodeId): string | undefined {
       const record = standby(node);
       if (record === undefined) return undefined;
       const until = get(standbyKey(node)) === undefined ? ' until it has rebooted' : '';
       return `in standby${until}${byWhom(record)}`;
     },
-    startsBlocked(inPlace = false) {
+    /** The directive that blocks starts, as text, if any. `inPlace` means a restart, which a lock allows. */
+    startsBlocked(inPlace = false): string | undefined {
       const maintenance = get(MAINTENANCE);
       if (maintenance !== undefined) return maintenanceText(maintenance);
       const lock = inPlace ? undefined : get(LOCK);
       return lock === undefined ? undefined : lockText(lock);
     },
-    issue: (key, record) => write(key, record, 'on'),
+    /** Records an operator's directive. `already` is true if an equivalent directive was active. */
+    issue: (key: string, record: DirectiveRecord): WriteResult => write(key, record, 'on'),
+    /**
+     * Records a change that the coordinator itself makes to a directive, including lifting it. Writes nothing if there is
+     * no change.
+     */
     update: write,
   };
 }

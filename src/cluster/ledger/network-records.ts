@@ -1,12 +1,14 @@
 /** The state of the guests' networks on each node, which is part of the node's health record. */
+
 import type { Millis } from '#src/base/ports.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
+import type { Fault } from '#src/conditions/fault.ts';
 import { networkFault } from '#src/conditions/networks.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import { type HealthRecord, healthRecord, type NetworkState } from './health-records.ts';
+import { HEALTH, type HealthRecord, healthRecord, type NetworkState } from './health-records.ts';
 import { serviceEntry } from './records.ts';
 
 const NONE: readonly NetworkState[] = [];
@@ -65,17 +67,16 @@ export function cutOffFromClients(
   service?: string,
   isFault = isCutOff,
 ): string | undefined {
-  const record = healthRecord(ledger, node);
-  if (record === undefined || record.boot !== nodeRecord(ledger, node).incarnation?.boot) return undefined;
+  const record = HEALTH.ofBoot(ledger, node, nodeRecord(ledger, node).incarnation?.boot);
   const isMeant = (id: string): boolean =>
     service === undefined ? serviceEntry(ledger, id)?.owner === node : id === service;
-  const found = record.networks?.find((one) => isFault(one) && one.services.some(isMeant));
+  const found = record?.networks?.find((one) => isFault(one) && one.services.some(isMeant));
   return found && faultText(found);
 }
 
 /** Whether a node's warning about a guest's bridge port is obsolete, which the node detects only at its next check. */
 export function hasMovedAway(
-  { code = '', service = '' }: { readonly code?: string | undefined; readonly service?: string | undefined },
+  { code, service = '' }: Pick<Fault, 'code' | 'service'>,
   ledger: Ledger,
   node: NodeId,
 ): boolean {

@@ -11,13 +11,15 @@ import { defineFact } from '#src/cluster/base/fact.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 const label = v.optional(text());
+const LABELS = ['node', 'summary', 'service', 'resource', 'cause'] as const;
 
+/** The part of a condition that is stored. The peers derive its severity from its code. */
 export type StoredWarning = Infer<typeof StoredWarning>;
 const StoredWarning = object({
   text: text(),
   steps: stepList,
   since: v.optional(number()),
-  code: optional(text()),
+  code: text(),
   node: label,
   summary: optional(text()),
   service: label,
@@ -27,47 +29,37 @@ const StoredWarning = object({
   ends: optional(list(object({ text: text(), steps: stepList, manual: optional(onlyTrue()) }))),
 });
 
-export type WarningsRecord = Infer<typeof WarningsRecord>;
-const WarningsRecord = object({ warnings: list(StoredWarning) });
-
 /** These limits keep the ledger small however many problems a node detects. */
 const MAX_WARNINGS = 20;
 const MAX_LENGTH = 1_000;
 
 export const OWN_WARNINGS = defineFact({
   prefix: 'warnings',
-  schema: WarningsRecord,
-  normalize: ({ warnings }) => warningsRecord(warnings),
+  schema: object({ warnings: list(StoredWarning) }),
+  normalize({ warnings }) {
+    // Thirty guests with one fault must not displace a warning of another kind.
+    const firsts =
+      warnings.length > MAX_WARNINGS
+        ? warnings.filter((one) => one === warnings.find(({ code }) => code === one.code))
+        : [];
+    return { warnings: [...new Set([...firsts, ...warnings])].slice(0, MAX_WARNINGS).map(limited) };
+  },
   isEmpty: ({ warnings }) => warnings.length === 0,
 });
 
-export function warningsRecord(warnings: readonly StoredWarning[]): WarningsRecord {
-  // Thirty guests with one fault must not displace a warning of another kind.
-  const firsts =
-    warnings.length > MAX_WARNINGS
-      ? warnings.filter((one) => one === warnings.find(({ code }) => code === one.code))
-      : [];
-  const stored = [...new Set([...firsts, ...warnings])]
-    .slice(0, MAX_WARNINGS)
-    .map(({ text, steps, since, code, node, summary, action, service, resource, cause, ends }) => ({
-      text: abridged(text, MAX_LENGTH),
-      steps,
-      ...(since !== undefined && { since }),
-      ...Object.fromEntries(
-        Object.entries({ code, node, summary, service, resource, cause }).flatMap(([name, value]) =>
-          typeof value === 'string' ? [[name, abridged(value, MAX_LENGTH)] as const] : [],
-        ),
-      ),
-      ...(action && { action }),
-      ...(ends && {
-        ends: ends.map((end) => ({
-          text: abridged(end.text, MAX_LENGTH),
-          steps: end.steps,
-          manual: true as const,
-        })),
-      }),
-    }));
-  return { warnings: stored };
+function limited({ text, steps, since, code, action, ends, ...facts }: StoredWarning): StoredWarning {
+  const short = (value: string): string => abridged(value, MAX_LENGTH);
+  return {
+    text: short(text),
+    steps,
+    ...(since !== undefined && { since }),
+    code: short(code),
+    ...Object.fromEntries(
+      LABELS.flatMap((name) => (facts[name] === undefined ? [] : [[name, short(facts[name])]])),
+    ),
+    ...(action && { action }),
+    ...(ends && { ends: ends.map((end) => ({ text: short(end.text), steps: end.steps, manual: true })) }),
+  };
 }
 
 export function warningsOf(ledger: Ledger, node: NodeId): readonly StoredWarning[] {

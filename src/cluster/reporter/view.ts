@@ -77,7 +77,7 @@ export interface Observations {
   readonly leavers: readonly Condition[];
   readonly waits: readonly Condition[];
   readonly warnings: readonly Condition[];
-  /** When each of this node's warnings first appeared, by its text. */
+  /** When each of this node's warnings first appeared, by its `identityOf`. */
   readonly warnedSince: ReadonlyMap<string, Millis>;
   readonly degraded: readonly Degraded[];
   readonly lockspaces: NonNullable<StatusDocument['lockspaces']>;

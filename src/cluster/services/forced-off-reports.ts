@@ -16,14 +16,6 @@ export interface ForcedOffReportsDeps
   readonly agreement: () => Agreement;
 }
 
-export interface ForcedOffReports {
-  add(service: string, reason: string): void;
-  /** The service's report that is being sent, if any. */
-  sending(service: string): Promise<unknown> | undefined;
-  /** Must be called when the ledger has changed. */
-  follow(): void;
-}
-
 export const FORCED_OFF_PREFIX = 'forced-off:';
 
 export function forcedOffEvent(service: string, node: string, reason: string): EventFields {
@@ -31,7 +23,7 @@ export function forcedOffEvent(service: string, node: string, reason: string): E
   return { name: 'service.forced-off', service, node, message };
 }
 
-export function createForcedOffReports(deps: ForcedOffReportsDeps): ForcedOffReports {
+export function createForcedOffReports(deps: ForcedOffReportsDeps) {
   const pending = new Map<string, ForcedOff>();
   const sending = new Map<string, Promise<boolean>>();
 
@@ -46,7 +38,7 @@ export function createForcedOffReports(deps: ForcedOffReportsDeps): ForcedOffRep
   }
 
   return {
-    add(service, reason) {
+    add(service: string, reason: string): void {
       const fact = { node: deps.self, at: deps.clock.wall(), reason };
       pending.set(service, fact);
       void send(service, fact).then((isDelivered) => {
@@ -54,8 +46,10 @@ export function createForcedOffReports(deps: ForcedOffReportsDeps): ForcedOffRep
         if (!isDelivered) deps.emit(forcedOffEvent(service, deps.nodeName(deps.self), reason));
       });
     },
-    sending: (service) => sending.get(service),
-    follow() {
+    /** The service's report that is being sent, if any. */
+    sending: (service: string): Promise<unknown> | undefined => sending.get(service),
+    /** Must be called when the ledger has changed. */
+    follow(): void {
       for (const [service, fact] of pending) {
         const entry = serviceEntry(committedLedger(deps.agreement()), service);
         if (entry === undefined || entry.forcedOff?.at === fact.at) pending.delete(service);

@@ -10,7 +10,7 @@ import { type Actions, PARTS, type PartName, type PartRules } from '#src/cluster
 import { deviceObstacles } from '#src/cluster/services/device-obstacles.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { keysOfPeers } from '#src/membership/key-rotation.ts';
-import type { NodeParts } from './parts.ts';
+import type { NodeParts } from './node-parts.ts';
 
 /** The limits on a part's memos keep a leak out of the core. A memo that exceeds them is discarded. */
 const MAX_MEMOS = 100;

@@ -5,7 +5,7 @@ import type { ClusterControl } from '#src/api/operations.ts';
 import { UnavailableError } from '#src/cluster/base/call-error.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import { type CallsOf, PART_NAMES, PARTS, type PartName } from '#src/cluster/reporter/contract.ts';
-import type { NodeParts } from './parts.ts';
+import type { NodeParts } from './node-parts.ts';
 
 export function callHandlers(control: ClusterControl, parts: NodeParts): CallHandlers {
   const { directives, drbd, reboots, shutdownCommands } = parts;

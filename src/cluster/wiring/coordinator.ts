@@ -22,7 +22,7 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 import type { Merged } from './merge.ts';
-import type { NodeParts } from './parts.ts';
+import type { NodeParts } from './node-parts.ts';
 
 export interface ViewStart {
   readonly merged: Merged;

@@ -9,7 +9,7 @@ import type { MergeInput } from '#src/membership/agreement.ts';
 import { heardAs, isHeard } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { Ledger } from '#src/membership/types.ts';
-import type { NodeParts } from './parts.ts';
+import type { NodeParts } from './node-parts.ts';
 
 export interface Merged {
   readonly ledger: Ledger;

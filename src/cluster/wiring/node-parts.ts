@@ -6,12 +6,12 @@ import { skip } from '#src/cluster/base/guard.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { createPublisher } from '#src/cluster/base/publisher.ts';
 import { createDirectiveCommands } from '#src/cluster/commands/directive-commands.ts';
-import { createNodeCommands } from '#src/cluster/commands/node-commands.ts';
+import { createNodeCommands, type NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import { createPlannedMoves } from '#src/cluster/commands/planned-moves.ts';
 import { createWaiver } from '#src/cluster/commands/waiver.ts';
 import { createConfigManager } from '#src/cluster/config/manager.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
-import { createDiskManager } from '#src/cluster/disks/manager.ts';
+import { createDiskManager, type DiskManager } from '#src/cluster/disks/manager.ts';
 import { guardDrbd } from '#src/cluster/drbd/start-guard.ts';
 import { localEvent } from '#src/cluster/events/local-events.ts';
 import { fenceAgentRunsOf } from '#src/cluster/fencing/agent-runs.ts';
@@ -28,12 +28,12 @@ import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { isServiceKey } from '#src/cluster/ledger/records.ts';
 import { hasMissedUpgrade } from '#src/cluster/ledger/upgrade.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
-import { createPreview } from '#src/cluster/operations/rolling/preview.ts';
+import { createPreview, type Preview } from '#src/cluster/operations/rolling/preview.ts';
 import { createShutdownCommands } from '#src/cluster/operations/shutdown/commands.ts';
-import { createShutdownExecutor } from '#src/cluster/operations/shutdown/executor.ts';
+import { createShutdownExecutor, type ShutdownExecutor } from '#src/cluster/operations/shutdown/executor.ts';
 import { createQuorumController, quorumDelegate } from '#src/cluster/quorum/controller.ts';
 import { createSupervisor } from '#src/cluster/reporter/supervisor.ts';
-import { createOrderExecutor } from '#src/cluster/services/order-executor.ts';
+import { createOrderExecutor, type OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { createRunningMigrations, migrationTarget } from '#src/cluster/services/running-migrations.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -49,16 +49,15 @@ import { type ClusterRpcDeps, createClusterRpc } from '../calls/transport.ts';
 import { createDaemonControl } from '../config/daemon-control.ts';
 import { createReplication } from '../drbd/replication.ts';
 import { whyBarred } from '../fencing/barred-peers.ts';
-import { createLockspaceManager } from '../lockspaces/manager.ts';
-import { createDeparture } from '../operations/departure.ts';
+import { createLockspaceManager, type LockspaceManager } from '../lockspaces/manager.ts';
+import { createDeparture, type Departure } from '../operations/departure.ts';
 import { createPlannedReboots } from '../operations/reboot/planned-reboots.ts';
 import { createRollingChanges } from '../operations/rolling/changes.ts';
 import { createOperationTracker } from '../operations/tracker.ts';
 import { createStrayGuard } from '../services/stray-guard.ts';
 import { wireDrbd } from './drbd.ts';
 import { wireLocalServices } from './local-services.ts';
-import { createWatches } from './monitors.ts';
-import type { NodeParts } from './parts.ts';
+import { createWatches, type Watches } from './monitors.ts';
 
 export interface NodeHooks {
   readonly membership: Required<
@@ -70,12 +69,15 @@ export interface NodeHooks {
   readonly coordinator: () => Coordinator | undefined;
   readonly configChanged: (config: ClusterConfig, digest: string, added: readonly string[]) => void;
   readonly handlers: ClusterRpcDeps['handlers'];
-  readonly leave: NodeParts['departure']['leaveWhenPossible'];
+  readonly leave: Departure['leaveWhenPossible'];
   readonly warn: (about: string, warning: Condition | undefined) => void;
   readonly warnings: () => Iterable<Condition>;
 }
 
-export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
+/** The long-lived parts of a node, which node.ts drives. */
+export type NodeParts = ReturnType<typeof wireParts>;
+
+export function wireParts(node: NodeDeps, hooks: NodeHooks) {
   const { incarnation, log, runDirectory } = node;
   const { id } = node.self;
   const self: Member = { id, incarnation };
@@ -120,13 +122,13 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     operations,
     coordinator: hooks.coordinator,
     leaving: (): boolean => departure.leaving,
-    lockspaces: (): NodeParts['lockspaces'] => lockspaces,
-    operators: (): NodeParts['operators'] => operators,
-    orderExecutor: (): NodeParts['orderExecutor'] => orderExecutor,
-    hosts: (): NodeParts['watches']['hosts'] => watches.hosts,
+    lockspaces: (): LockspaceManager => lockspaces,
+    operators: (): NodeCommands => operators,
+    orderExecutor: (): OrderExecutor => orderExecutor,
+    hosts: (): Watches['hosts'] => watches.hosts,
   };
 
-  const disks: NodeParts['disks'] = createDiskManager({
+  const disks: DiskManager = createDiskManager({
     ...shared,
     definitionOf: (guest) => guests.definitionOf(guest),
     store: (users) => guests.storeDiskUsers(users),
@@ -264,7 +266,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     runDirectory,
     watchdogTestPath: node.watchdogTestPath,
     dmiDirectory: node.dmiDirectory,
-    watches: (): NodeParts['watches'] => watches,
+    watches: (): Watches => watches,
     allowsWaiver: disks.allowsWaiver,
     mayBeOutlived: (): Promise<boolean | undefined> => drbd.mayBeOutlived(),
   });
@@ -276,7 +278,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       quorum.useKeys(keys);
     },
   });
-  const preview: NodeParts['preview'] = createPreview({
+  const preview: Preview = createPreview({
     ...shared,
     configManager,
     watches: () => watches,
@@ -332,14 +334,14 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     recalled: () => directives.reboots.recalled(),
     isShuttingDown: (): boolean => shutdown.current() !== undefined,
   });
-  const shutdown: NodeParts['shutdown'] = createShutdownExecutor({
+  const shutdown: ShutdownExecutor = createShutdownExecutor({
     ...shared,
     self,
     local,
     leave: hooks.leave,
     evaluate: () => hooks.coordinator()?.services.evaluate(),
   });
-  const watches: NodeParts['watches'] = createWatches({
+  const watches: Watches = createWatches({
     ...shared,
     quorum,
     copies: drbd.copies,

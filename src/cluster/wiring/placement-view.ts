@@ -8,16 +8,12 @@ import type { NodeId } from '#src/membership/types.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
 /** Each instance serves one observation. */
-export interface PlacementView {
-  /** Does the slow work in slices, so that `read` has to rank only the services that have changed since. */
-  prepare(): Promise<void>;
-  read(): Observations['placement'];
-}
+export type PlacementView = ReturnType<typeof placementView>;
 
 export function placementView(
   { clock, config }: Pick<NodeContext, 'clock' | 'config'>,
   { services, drain }: Coordinator,
-): PlacementView {
+) {
   const ranked = new Map<string, { readonly entry: ServiceEntry | undefined; readonly delay: Delay }>();
   const drains = new Map<NodeId, Left>();
 
@@ -40,11 +36,12 @@ export function placementView(
   const pending = () => services.index.where((one) => one.state !== 'started' && one.state !== 'disabled');
 
   return {
-    async prepare() {
+    /** Does the slow work in slices, so that `read` has to rank only the services that have changed since. */
+    async prepare(): Promise<void> {
       await mapInSlices(clock, pending(), ({ id }) => delayOf(id));
       await mapInSlices(clock, config().nodes, ({ id }) => drains.set(id, drain.left(id)));
     },
-    read: () => ({
+    read: (): Observations['placement'] => ({
       delays: new Map(pending().map(({ id }) => [id, delayOf(id)])),
       left: new Map(config().nodes.map(({ id }) => [id, drains.get(id) ?? drain.left(id)])),
     }),

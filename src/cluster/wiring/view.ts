@@ -6,7 +6,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { NodeAddress } from '#src/config/model.ts';
 import { fenceDevices } from '#src/fencing/agents/device-list.ts';
 import { committedLedger, toLedger } from '#src/membership/ledger.ts';
-import type { NodeParts } from './parts.ts';
+import type { NodeParts } from './node-parts.ts';
 import type { PlacementView } from './placement-view.ts';
 
 /** Times are monotonic ms. */

@@ -179,7 +179,7 @@ export function createSurvey(input: SurveyInput): Survey {
 function fullStorage({ config, ledger, view }: SurveyInput): ReadonlyMap<string, Cause> {
   const causes = new Map<string, Cause>();
   for (const { id } of view.members)
-    for (const { code = '', service = '' } of warningsOf(ledger, id))
+    for (const { code, service = '' } of warningsOf(ledger, id))
       if (hasCode({ code }, 'guest.storage-full'))
         causes.set(service, {
           kind: 'storage',

@@ -83,8 +83,8 @@ export interface StatusInput
   readonly warnings: readonly Condition[];
   /** The kinds of the operations in progress. */
   readonly running?: readonly OperationKind[];
-  /** When the warning with this text first appeared; undefined if that is unknown. */
-  readonly sinceOf?: (text: string) => Millis | undefined;
+  /** When the warning first appeared; undefined if that is unknown. */
+  readonly sinceOf?: (warning: Condition) => Millis | undefined;
   /** The services that remain on a node in standby; undefined except on the coordinator. */
   readonly left?: ((node: NodeId) => Left) | undefined;
 }
@@ -177,7 +177,7 @@ function allWarnings(input: StatusInput): readonly Condition[] {
   return all
     .filter((one) => !isPremature(one))
     .map((warning) => {
-      const since = warning.since ?? input.sinceOf?.(warning.text);
+      const since = warning.since ?? input.sinceOf?.(warning);
       return since === undefined ? warning : { ...warning, since };
     });
 }

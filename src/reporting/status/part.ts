@@ -1,6 +1,8 @@
 /** The reporting part that collects the status from the core and the other parts. builder.ts builds the document. */
+
 import type { DegradedStatus, StatusDocument } from '#src/api/types/status.ts';
 import { unknownReadiness } from '#src/cluster/reporter/summary.ts';
+import { identityOf } from '#src/conditions/fault.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { migratableAmong } from '#src/resources/migratable.ts';
@@ -69,7 +71,7 @@ function nodeStatus(context: PartContext): StatusDocument {
     keptByStandby: (service) => placement?.delays.get(service)?.keptByStandby ?? [],
     nextTry: (service) => placement?.delays.get(service)?.nextTry,
     devices: ownDevices(state),
-    sinceOf: (text) => observed.warnedSince.get(text),
+    sinceOf: (warning) => observed.warnedSince.get(identityOf(warning)),
     warnings: [
       ...observed.warnings,
       ...drillWarnings(config.nodes, ledger),

@@ -1,7 +1,7 @@
 /** Every member shows a problem of a running resource within seconds. */
 import { expect, onTestFinished, test } from 'vitest';
 import { createRegistry } from '#src/agents/registry.ts';
-import { warningsRecord } from '#src/cluster/ledger/warning-records.ts';
+import { OWN_WARNINGS } from '#src/cluster/ledger/warning-records.ts';
 import type { Agent, MonitorResult } from '#src/config/agent.ts';
 import { simAgent } from '#src/sim/services.ts';
 import { check } from '#src/views/status/check.ts';
@@ -68,8 +68,26 @@ test('a guest on full storage is critical on both nodes, even while another warn
   }
 });
 
+test('a warning keeps its start time on both nodes when its text changes', async () => {
+  const { world, set, statuses } = await startPair();
+  const shown = () =>
+    statuses().map(({ conditions }) => conditions?.find(({ code }) => code === 'resource.degraded'));
+  set('a', PAUSED);
+  await world.run(5_000);
+  const since = shown()[0]?.since ?? expect.unreachable();
+  set('a', { ...PAUSED, reason: 'the guest is still paused' });
+  await world.run(5_000);
+  const text = expect.stringContaining('still paused');
+  expect(shown()).toMatchObject([
+    { since, text },
+    { since, text },
+  ]);
+});
+
 test('thirty warnings of one kind do not displace another kind', () => {
   const codes = [...Array<string>(30).fill('resource.degraded'), 'guest.detached'];
-  const { warnings } = warningsRecord(codes.map((code) => ({ code, text: code, steps: [] })));
+  const { warnings } = OWN_WARNINGS.normalize({
+    warnings: codes.map((code) => ({ code, text: code, steps: [] })),
+  });
   expect(warnings.map(({ code }) => code)).toContain('guest.detached');
 });

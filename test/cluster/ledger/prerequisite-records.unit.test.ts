@@ -8,7 +8,10 @@ function outdatedCopyWith(peer: string) {
   const resource =
     parseStatusText(`r0 role:Secondary\n  disk:Outdated\n  peer ${peer}\n\n`)?.[0] ?? expect.unreachable();
   const copy = copyFault(resource) ?? expect.unreachable();
-  return { boot: 'boot', services: { 'vm:web': { ...unready(resource, 'n1'), copy } } };
+  return PREREQUISITES.normalize({
+    boot: 'boot',
+    services: { 'vm:web': { ...unready(resource, 'n1'), copy } },
+  });
 }
 
 test('a fault that changes is published, although its text is the same', () => {

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { createSensorWatch } from '#src/cluster/health/hardware-sensors.ts';
 import { publishedByPeers } from '#src/cluster/health/published-warnings.ts';
-import { OWN_WARNINGS, warningsRecord } from '#src/cluster/ledger/warning-records.ts';
+import { OWN_WARNINGS } from '#src/cluster/ledger/warning-records.ts';
 import type { CoreState } from '#src/cluster/reporter/view.ts';
 import type { SensorFault } from '#src/fencing/drivers/driver.ts';
 import type { Ledger, View } from '#src/membership/types.ts';
@@ -250,7 +250,7 @@ describe('sensors', () => {
       'node2 has a power supply fault: sensor "PS2 Status" reports lost input power, sensor "PS Redundancy" reports lost redundancy',
     );
     const ledger = new Map([
-      [OWN_WARNINGS.key(1), { value: warningsRecord(watch.warnings()) }],
+      [OWN_WARNINGS.key(1), { value: { warnings: watch.warnings() } }],
     ]) as unknown as Ledger;
     const view = { members: [{ id: 1 }, { id: 2 }] } as unknown as View;
     expect(publishedByPeers({ config, self: 2, view, ledger }).map(relayed)).toMatchObject([

@@ -1,7 +1,7 @@
 /** Warnings reach the other members through the ledger. */
 import { expect, test } from 'vitest';
 import { publishedByPeers } from '#src/cluster/health/published-warnings.ts';
-import { OWN_WARNINGS, warningsRecord } from '#src/cluster/ledger/warning-records.ts';
+import { OWN_WARNINGS, type StoredWarning } from '#src/cluster/ledger/warning-records.ts';
 import { condition, outline } from '#src/conditions/full-catalog.ts';
 import { relayed } from '#src/reporting/status/relayed-warning.ts';
 
@@ -9,6 +9,7 @@ const OWN = [
   condition('daemon.restarting', { node: 'n2', count: 4, since: 5 }),
   condition('ledger.damaged', { cause: 'the ledger is corrupt' }),
 ];
+const warningsRecord = (warnings: readonly StoredWarning[]) => OWN_WARNINGS.normalize({ warnings });
 const CURRENT = warningsRecord(OWN);
 
 function seenByPeer(record: object) {
