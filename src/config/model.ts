@@ -364,6 +364,8 @@ export interface ConfigProblem {
   readonly check?: string;
   /** The check did not finish, so it has not passed. */
   readonly timedOut?: true;
+  /** With `timedOut`, the codes of all such checks, because several of them can share one problem. */
+  readonly unfinished?: readonly string[];
   /** The services run, so `picket check` only warns, but they cannot fail over. */
   readonly preventsFailover?: true;
   /** ID of the resource that is certain to fail on the host. */

@@ -106,7 +106,9 @@ async function checkRequirements(
   { ports }: HostCheckDeps,
   problems: Problems,
 ): Promise<void> {
-  for (const finding of withoutRepeats(await evaluate(ports, questions.wanted))) {
+  const all = await evaluate(ports, questions.wanted);
+  const unfinished = all.flatMap(({ check, timedOut }) => (timedOut ? check.code : []));
+  for (const finding of withoutRepeats(all)) {
     const { wanted, severity = 'warning', message, code, steps, check, timedOut } = finding;
     const isStorage = STORAGE.some((kind) => wanted.kind === kind || wanted.resource?.startsWith(`${kind}:`));
     // An agent may create a missing directory, and a guest may start without its definition file.
@@ -116,7 +118,7 @@ async function checkRequirements(
     problems[severity](wanted.place, `${wanted.by}: ${message}`, hintOf(finding), {
       area: isStorage ? 'storage' : 'cluster.xml',
       check: check.code,
-      ...(timedOut && { timedOut }),
+      ...(timedOut && { timedOut, unfinished }),
       ...(finding.preventsFailover && { preventsFailover: true }),
       ...(code && { code }),
       ...(steps && { steps }),

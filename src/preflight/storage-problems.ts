@@ -1,23 +1,23 @@
 /** Derives the problems of a host's DRBD resources and shared volumes. See host-problems.ts. */
 import type { HostFacts } from '#src/api/types/host-facts.ts';
 import type { DrbdProblem, DrbdResource } from '#src/base/ports.ts';
+import { type Finding, finding } from '#src/conditions/findings.ts';
 import { bytes } from '#src/conditions/format.ts';
 import type { HostFaultCode } from '#src/conditions/host-faults.ts';
 import { run, type Step, whenRepaired } from '#src/conditions/step.ts';
 import { listFaults, unready } from '#src/drbd/condition.ts';
-import { type HostProblem, hostProblem, type ProblemDetails } from './host-problems.ts';
 
 /** The resources in `spare` are not in use, so their problems are only warnings. */
 export function drbdProblems(
   node: string,
   drbd: readonly DrbdResource[] | DrbdProblem,
   spare: readonly string[] = [],
-): readonly HostProblem[] {
+): readonly Finding[] {
   if (!('problem' in drbd))
     return drbd.flatMap((one) => resourceProblems(node, one, spare.includes(one.name)));
   if (drbd.silent !== true) return [];
   const steps = [run(node, 'journalctl', '-k', '-p', 'warning', '-n', '20')];
-  return [hostProblem('check.unavailable', node, `DRBD: ${drbd.problem}`, steps, { area: 'storage' })];
+  return [finding('check.unavailable', node, `DRBD: ${drbd.problem}`, steps, { area: 'storage' })];
 }
 
 /** Whether a service could move to and from this copy. A diskless node has no copy. */
@@ -26,14 +26,14 @@ export function isInSync(resource: DrbdResource): boolean {
   return resource.isClient === true || (move ?? leave) === undefined;
 }
 
-function resourceProblems(node: string, resource: DrbdResource, isSpare: boolean): readonly HostProblem[] {
+function resourceProblems(node: string, resource: DrbdResource, isSpare: boolean): readonly Finding[] {
   const { name, suspended, isClient } = resource;
-  const found: HostProblem[] = [];
+  const found: Finding[] = [];
   const drbdadm = (verb: string): Step => run(node, 'drbdadm', verb, name);
-  function add(code: HostFaultCode, text: string, step: Step, details?: ProblemDetails): void {
+  function add(code: HostFaultCode, text: string, step: Step, details?: Partial<Finding>): void {
     const severity = isSpare ? 'warning' : 'error';
     found.push(
-      hostProblem(code, node, `DRBD ${name}: ${text}`, [step], { resource: name, severity, ...details }),
+      finding(code, node, `DRBD ${name}: ${text}`, [step], { resource: name, severity, ...details }),
     );
   }
   if (suspended.length > 0)
@@ -71,7 +71,7 @@ type OnPeers<List extends 'volumes' | 'backingDisks'> = readonly (NonNullable<Ho
 })[];
 
 /** Compares the disks of a host with those of its peers. */
-export function diskDifferences(own: HostDisks, peers: readonly HostDisks[]): readonly HostProblem[] {
+export function diskDifferences(own: HostDisks, peers: readonly HostDisks[]): readonly Finding[] {
   const onPeers = <Disk>(disksOf: (host: HostDisks) => readonly Disk[] | undefined) =>
     peers.flatMap((host) => disksOf(host)?.map((disk) => ({ ...disk, peer: host.node })) ?? []);
   const backingDisks = onPeers((host) => host.backingDisks);
@@ -83,7 +83,7 @@ export function diskDifferences(own: HostDisks, peers: readonly HostDisks[]): re
 function largerSectors(
   { node, backingDisks = [] }: HostDisks,
   everywhere: OnPeers<'backingDisks'>,
-): readonly HostProblem[] {
+): readonly Finding[] {
   return backingDisks.flatMap(({ resource, index, path, sectorSize }) => {
     const smaller = everywhere.find(
       (other) => other.resource === resource && other.index === index && other.sectorSize < sectorSize,
@@ -91,7 +91,7 @@ function largerSectors(
     if (smaller === undefined) return [];
     const text = `DRBD ${resource}: the logical sector size is ${sectorSize} bytes on ${node} but ${smaller.sectorSize} on ${smaller.peer}, so a small write stops the replication. Replace one disk; see "Sector sizes" in docs/disks.md`;
     const steps = [run(node, 'lsblk', '--inverse', '-o', 'NAME,LOG-SEC,MODEL,SERIAL', path)];
-    return hostProblem('drbd.sector-size', node, text, steps, { resource });
+    return finding('drbd.sector-size', node, text, steps, { resource });
   });
 }
 
@@ -99,7 +99,7 @@ function largerSectors(
 function smallerVolumes(
   { node, volumes = [] }: HostDisks,
   everywhere: OnPeers<'volumes'>,
-): readonly HostProblem[] {
+): readonly Finding[] {
   return volumes.flatMap(({ kind, name, size, refresh }) => {
     const [largest] = everywhere
       .filter((other) => other.kind === kind && other.name === name && other.size > size)
@@ -108,6 +108,6 @@ function smallerVolumes(
     const what = kind === 'gfs2' ? `the device of GFS2 ${name}` : name;
     const text = `${what} is ${bytes(largest.size - size)} smaller on ${node} than on ${largest.peer}, so I/O to the added space fails on ${node}`;
     const steps = refresh.map((command) => run(node, ...command));
-    return hostProblem('volume.size-differs', node, text, steps, { resource: name });
+    return finding('volume.size-differs', node, text, steps, { resource: name });
   });
 }

@@ -67,13 +67,11 @@ export function lastFailover(
   const took = lost === undefined ? recordedLength(record) : fenced && fenced.time - lost.time;
   const { delay, fence } = fenceTimes(record, took);
   const starts = fenced === undefined ? undefined : startsAfter(fenced, id, all);
-  const { standing, before } = nodeRecord(ledger, record.node);
   return {
     id,
     node,
     asked: record.asked,
-    ...(standing === 'member' &&
-      (before === undefined || lastFenceOf(ledger, record.node)?.record.drill) && { rejoinedAgain: true }),
+    ...returnOf(record, node, ledger, events),
     ...(record.answered !== undefined && { hostAnswered: true }),
     ...(record.hostSilent === true && { hostSilent: true }),
     ...(isMute(record) && { mute: true }),
@@ -89,6 +87,26 @@ export function lastFailover(
     start: starts?.took ?? null,
     services: starts?.services ?? takenOver(record.node, record.ended, ledger, nodeName),
   };
+}
+
+/** Every start of the node's daemon renews its record, so the return is derived from its boots and from the events. */
+function returnOf(
+  fence: FenceRecord,
+  node: string,
+  ledger: Ledger,
+  events: readonly ClusterEvent[],
+): Pick<FailoverStatus, 'rejoined' | 'rejoinedAgain'> {
+  const { standing, since, before, incarnation, predecessors = [] } = nodeRecord(ledger, fence.node);
+  if (standing !== 'member') return {};
+  const boots = [...new Set([...predecessors, incarnation].map((one) => one?.boot))];
+  const later =
+    fence.boot !== undefined && boots.includes(fence.boot) ? boots.toReversed().indexOf(fence.boot) : 0;
+  const isAgain = later === 0 ? before === undefined : later > 1;
+  if (isAgain || lastFenceOf(ledger, fence.node)?.record.drill) return { rejoinedAgain: true };
+  const joined = events.find(
+    (one) => one.name === 'node.joined' && one.node === node && one.at > fence.began,
+  );
+  return { rejoined: Math.min(since, joined?.at ?? since) };
 }
 
 /** `fence` includes the delay, because only the fence record separates the two. */

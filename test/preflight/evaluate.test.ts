@@ -99,6 +99,15 @@ test('a check that timed out has neither passed nor found a fault', async () => 
   expect(await readiness([])).toEqual({ unmet: [], timedOut: true });
 });
 
+test('each check that a timeout affects is marked', async () => {
+  const hangs = ['systemctl', 'vgs'];
+  const { doctor } = callers(`<systemd name="app"/>${SHARED}`, { ...HOST, hangs });
+  const marked = (await doctor()).flatMap(({ unfinished = [] }) => unfinished);
+  expect(marked).toEqual(
+    expect.arrayContaining(['unit', 'unit-setup', 'volume-group', 'volume-group-locks']),
+  );
+});
+
 test('a path that an earlier resource may provide is reported only before the change', async () => {
   const { plan, doctor, readiness } = callers(
     '<script name="a" file="/usr/bin/prepare"><script name="b" file="/data/run"/></script>',

@@ -1,8 +1,8 @@
 /** A guest whose disk is a volume in a shared volume group, with GFS2 on another volume. */
 import { expect, test } from 'vitest';
 import type { UsageRecord } from '#src/cluster/ledger/guest-records.ts';
+import type { Finding } from '#src/conditions/findings.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
-import type { Finding } from '#src/views/doctor/finding.ts';
 import { until } from '#test/lab/until.ts';
 import { POLL_MS, WAIT_MS } from './cluster.ts';
 import type { DrbdGuest } from './drbd-guest.ts';

@@ -11,7 +11,7 @@ export const waitTable = (): string => tableOf(ALL_WAITS);
 export const stateTable = (): string =>
   tableOf(Object.fromEntries(Object.entries(STATES).map(([code, [severity, area]]) => [code, { severity, area }])));
 export const findingTable = (): string =>
-  table(['code', 'meaning'], Object.entries(FINDINGS).map(([code, meaning]) => [`\`${code}\``, meaning]));
+  table(['code', 'meaning'], Object.entries(FINDINGS).map(([code, [, meaning]]) => [`\`${code}\``, meaning]));
 
 function tableOf(definitions: Readonly<Record<string, Omit<Definition, 'render'>>>): string {
   const rows = Object.entries(definitions)

@@ -176,6 +176,7 @@ export const configProblem = schemaOf<ConfigProblem>()(
     code: optional(oneOf(['unit-enabled', 'libvirt-guests-enabled'])),
     check: optional(text('Code of the host check')),
     timedOut: optional(onlyTrue('The check did not finish')),
+    unfinished: optional(list(text(), 'With `timedOut`: the codes of all checks that did not finish')),
     preventsFailover: optional(onlyTrue('The services run, but cannot fail over')),
     prevents: optional(text('ID of the resource that is certain to fail on the host')),
     steps: optional(steps),

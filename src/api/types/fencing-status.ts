@@ -126,7 +126,10 @@ export const FailoverStatus = object({
   mute: optional(flag('The fence device was also unreachable for some time')),
   foundOff: optional(flag('The power was off before any fence device received a command')),
   confirmed: optional(flag('An operator, not a fence device, confirmed that the node was off')),
-  rejoinedAgain: optional(flag('The node has left and rejoined again since it returned from this failure')),
+  rejoined: optional(time('When the node returned from this failure; absent with `rejoinedAgain`')),
+  rejoinedAgain: optional(
+    flag('The node has rebooted and rejoined again since it returned from this failure'),
+  ),
   back: optional(time('When the node returned, if it rebooted before any fence succeeded')),
   why: optional(text('Why the node was lost, if not only because of missing heartbeats')),
   deaf: optional(flag('The node kept sending heartbeats but did not receive any')),

@@ -10,7 +10,7 @@ export interface Place {
 
 type Details = Pick<
   ConfigProblem,
-  'area' | 'check' | 'timedOut' | 'code' | 'prevents' | 'preventsFailover' | 'steps'
+  'area' | 'check' | 'timedOut' | 'unfinished' | 'code' | 'prevents' | 'preventsFailover' | 'steps'
 >;
 
 export interface Problems {

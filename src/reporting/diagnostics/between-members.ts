@@ -4,7 +4,7 @@ import type { PortTest } from '#src/api/types/shared-status.ts';
 import { isBlocked } from '#src/base/ports.ts';
 import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { clocksDiffer, type HostProblem } from '#src/preflight/host-problems.ts';
+import { clocksDiffer } from '#src/preflight/host-problems.ts';
 import { MAX_SKEW_MS } from '../links/clock-watch.ts';
 import type { PartContext } from '../part.ts';
 import type { InspectionRules } from './inspection.ts';
@@ -16,10 +16,10 @@ export function clockProblems(
   node: string,
   { ahead, unsure }: ClockDifference,
   isKnown: boolean,
-): readonly HostProblem[] {
+): readonly Condition[] {
   if (!clocksDiffer({ ahead, unsure: isKnown ? -unsure : unsure }) || Math.abs(ahead) >= MAX_SKEW_MS)
     return [];
-  return [asProblem(node, condition('clock.skew', { node, nodes: [own], own, ahead }))];
+  return [condition('clock.skew', { node, nodes: [own], own, ahead })];
 }
 
 /** The core monitors the other ports. */
@@ -67,14 +67,7 @@ export function portRules(
         if (!isBlocked(result)) return [];
         const user = resource === undefined ? 'the lock manager' : `DRBD ${resource}`;
         const attempts = [{ address, result }];
-        return asProblem(
-          to,
-          condition('link.port-blocked', { from, to, port, attempts, source, firewall, user }),
-        );
+        return condition('link.port-blocked', { node: to, from, to, port, attempts, source, firewall, user });
       }),
   };
-}
-
-function asProblem(node: string, one: Condition): HostProblem {
-  return { ...one, node, cause: one.summary ?? one.text };
 }

@@ -1,4 +1,5 @@
 /** Lists the inspections of this host. They run at long intervals, and immediately for `picket doctor`. */
+
 import type { ClockDifference, KeyFacts, MemberLook } from '#src/api/types/doctor.ts';
 import type { HostFacts } from '#src/api/types/host-facts.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
@@ -10,6 +11,10 @@ import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import { HOST_CHECK_MS } from '#src/cluster/config/host-check.ts';
 import type { Actions } from '#src/cluster/reporter/contract.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
+import type { Fault } from '#src/conditions/fault.ts';
+import { type Finding, finding } from '#src/conditions/findings.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
+import type { HostFaultCode } from '#src/conditions/host-faults.ts';
 import { run } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { startOrder } from '#src/config/resources/order.ts';
@@ -17,8 +22,6 @@ import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { peersCutOffBy } from '#src/membership/key-rotation.ts';
 import {
   failedCheck,
-  type HostProblem,
-  hostProblem,
   isUsableKey,
   keyProblems,
   silentMember,
@@ -30,7 +33,13 @@ import { decisive } from '#src/views/derived/decisive.ts';
 import { errorsOf } from '#src/views/derived/errors.ts';
 import type { PartContext } from '../part.ts';
 import { clockProblems, portRules } from './between-members.ts';
-import { CONFIRM_MS, createInspection, type Inspection, type InspectionRules } from './inspection.ts';
+import {
+  CONFIRM_MS,
+  createInspection,
+  type Inspection,
+  type InspectionRules,
+  type Raised,
+} from './inspection.ts';
 
 const MINUTE: Millis = 60_000;
 /** The first results are confirmed before the readiness leaves the state `checking`. */
@@ -86,23 +95,18 @@ export function createHostWatch(deps: PartContext): HostWatch {
   let announced = '';
   let drbdProbeDue: Millis = 0;
 
-  async function select(found: readonly HostProblem[]): Promise<readonly HostProblem[]> {
+  async function select(found: readonly (Finding | Condition)[]): Promise<readonly Raised[]> {
     const { redact } = createRedactor(await core.secrets());
     const status = deps.status();
     const shown = decisive(status);
-    return (
-      found
-        .filter((one) => !isReportedOtherwise(one, shown, status))
+    return found
+      .filter((one) => !isReportedOtherwise(one, shown, status))
+      .map((one) => {
         // A password may be a word that also occurs in a code or a name.
-        .map(({ code, kind, severity, area, node, ...texts }) => ({
-          code,
-          kind,
-          severity,
-          area,
-          node,
-          ...mapTexts(texts, redact),
-        }))
-    );
+        const { code, kind, severity, area, node, check, ...texts }: Raised =
+          'kind' in one ? one : raise(one);
+        return { code, kind, severity, area, node, ...(check && { check }), ...mapTexts(texts, redact) };
+      });
   }
 
   function inspection<Facts>(name: string, rules: InspectionRules<Facts>): Inspection<Facts> {
@@ -113,7 +117,7 @@ export function createHostWatch(deps: PartContext): HostWatch {
     interval: 10 * MINUTE,
     read: () => deps.inspectHost?.(config().services),
     problems: (facts) => systemProblems(node, facts),
-    isComplete: ({ silentAreas = [] }) => silentAreas.every((area) => area === 'clocks'),
+    unfinished: ({ silentAreas = [] }) => silentAreas.filter((area) => area !== 'clocks'),
   });
 
   const key: HostWatch['key'] = inspection('key', {
@@ -127,7 +131,7 @@ export function createHostWatch(deps: PartContext): HostWatch {
     interval: 10 * MINUTE,
     read: readDrbd,
     problems: (facts) => drbdProblems(node, facts.drbd ?? [], facts.spareDrbd),
-    isComplete: ({ drbd: found = [] }) => !('silent' in found),
+    unfinished: ({ drbd: found = [] }) => ('silent' in found ? 'all' : []),
   });
 
   const checks: HostWatch['checks'] = inspection('checks', {
@@ -143,7 +147,8 @@ export function createHostWatch(deps: PartContext): HostWatch {
       return { problems, isLate: clock.now() - start >= within };
     },
     problems: ({ problems }) => problems.map((problem) => failedCheck(node, problem)),
-    isComplete: ({ problems, isLate }) => !isLate && !problems.some(({ timedOut }) => timedOut),
+    unfinished: ({ problems, isLate }) =>
+      isLate ? 'all' : problems.flatMap(({ unfinished = [] }) => unfinished),
   });
 
   // The core probes for second copies periodically and acts on them, so this only covers the time until then.
@@ -157,8 +162,8 @@ export function createHostWatch(deps: PartContext): HostWatch {
     interval: 40_000,
     read: (isRequested) => askPeers(false, isRequested ? byDoctor.silent : []),
     problems: (all) =>
-      all.flatMap(({ node: peer, problem, error, offset }) => {
-        if (problem !== undefined) return silentMember(peer, problem);
+      all.flatMap(({ node: peer, problem, error, offset }): readonly (Finding | Condition)[] => {
+        if (problem !== undefined) return [silentMember(peer, problem)];
         const isSkewed =
           [node, peer].some((one) => byDoctor.skewed.includes(one)) ||
           peers.conditions().some((one) => hasCode(one, 'clock.skew') && one.node === peer);
@@ -166,7 +171,7 @@ export function createHostWatch(deps: PartContext): HostWatch {
           ...(offset === undefined ? [] : clockProblems(node, peer, offset, isSkewed)),
           ...(error === undefined
             ? []
-            : [hostProblem('node.has-errors', peer, error, [run(peer, 'picket', 'status')])]),
+            : [finding('node.has-errors', peer, error, [run(peer, 'picket', 'status')])]),
         ];
       }),
   });
@@ -324,9 +329,14 @@ export function createHostWatch(deps: PartContext): HostWatch {
   };
 }
 
+function raise({ code, node = '', text: cause, steps, area, service, resource, check }: Finding): Raised {
+  const raised = condition(code as HostFaultCode, { node, cause, steps, service, resource });
+  return { ...raised, area, ...(check && { check }) };
+}
+
 /** `shown` lists the conditions that make the status not OK, so a problem is never dropped from an OK status. */
 function isReportedOtherwise(
-  one: HostProblem,
+  one: Fault & Pick<Finding, 'isUnreplicated'>,
   shown: readonly Condition[],
   { node }: StatusDocument,
 ): boolean {

@@ -1,8 +1,9 @@
 /** One periodic inspection of the host: its schedule, its latest facts, and the conditions that follow from them. */
 import { type Clock, type Millis, waitAtMost } from '#src/base/ports.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
+import { identityOf } from '#src/conditions/fault.ts';
+import type { Finding } from '#src/conditions/findings.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { HostProblem } from '#src/preflight/host-problems.ts';
 import type { Memo } from '../part.ts';
 
 /** A fault must be found again after this time, because a file may be missing for a moment while it is replaced. */
@@ -18,23 +19,28 @@ const HUNG_MS: Millis = 10 * 60_000;
 /** Thirty resources with one fault must not displace the other warnings. `picket doctor` lists them all. */
 const MAX_PER_CODE = 3;
 
+/** The status omits `check`. */
+export type Raised = Condition & Pick<Finding, 'check'>;
+
 export interface InspectionRules<Facts> {
   /** The interval while there is no fault. */
   readonly interval: Millis;
   /** Extends the time limit of the periodic runs, for which no operator waits. */
   readonly extension?: Millis;
   read(isRequested: boolean): Promise<Facts | undefined> | undefined;
-  problems(facts: Facts): readonly HostProblem[];
-  /** Facts that are incomplete do not prove a repair. */
-  isComplete?(facts: Facts): boolean;
+  problems(facts: Facts): readonly (Finding | Condition)[];
+  /** The checks that gave no result, by their codes or areas. They do not prove the repair of their earlier faults. */
+  unfinished?(facts: Facts): Unfinished;
 }
+
+type Unfinished = 'all' | readonly string[];
 
 export interface InspectionDeps {
   readonly clock: Clock;
   readonly limit: Millis;
-  readonly raised: Memo<readonly Condition[]>;
-  /** Removes the problems that the status already reports under another code, and any secrets. */
-  readonly select: (found: readonly HostProblem[]) => Promise<readonly HostProblem[]>;
+  readonly raised: Memo<readonly Raised[]>;
+  /** Returns the conditions of the problems that the status does not report under another code, without any secrets. */
+  readonly select: (found: readonly (Finding | Condition)[]) => Promise<readonly Raised[]>;
 }
 
 export interface Inspection<Facts> {
@@ -50,7 +56,7 @@ export function createInspection<Facts>(
   { clock, limit, raised, select }: InspectionDeps,
   rules: InspectionRules<Facts>,
 ): Inspection<Facts> {
-  const conditions = (): readonly Condition[] => raised.get() ?? [];
+  const conditions = (): readonly Condition[] => raised.get()?.map(({ check: _, ...one }) => one) ?? [];
   let latest: Facts | undefined;
   /** When each fault was first found. */
   let seen = new Map<string, Millis>();
@@ -58,11 +64,17 @@ export function createInspection<Facts>(
   let started = 0;
   let adopted = 0;
 
-  function adopt(found: readonly Condition[], isComplete: boolean, isRequested: boolean): void {
+  function adopt(found: readonly Raised[], unfinished: Unfinished, isRequested: boolean): void {
     const now = clock.now();
-    const before = conditions();
-    const kept = isComplete ? [] : before.filter((one) => !hasCode(one, 'check.unavailable'));
-    const all = [...new Map([...kept, ...found].map((one) => [one.text, one])).values()];
+    const before = raised.get() ?? [];
+    const isComplete = unfinished.length === 0;
+    const kept = before.filter(
+      (one) =>
+        (unfinished === 'all' || unfinished.includes(one.check ?? one.area)) &&
+        !hasCode(one, 'check.unavailable') &&
+        !found.some((other) => keyOf(other) === keyOf(one)),
+    );
+    const all = [...kept, ...found];
     seen = new Map(all.map((one) => [keyOf(one), seen.get(keyOf(one)) ?? now]));
     const age = (one: Condition): Millis => now - (seen.get(keyOf(one)) ?? now);
     const confirmed = all.flatMap((one) => {
@@ -101,12 +113,8 @@ export function createInspection<Facts>(
     if (mine > adopted || isRequested) {
       adopted = Math.max(adopted, mine);
       latest = facts ?? latest;
-      const isComplete = result !== undefined && (facts === undefined || rules.isComplete?.(facts) !== false);
-      adopt(
-        found.map(({ check: _, isUnreplicated: __, ...one }) => one),
-        isComplete,
-        isRequested,
-      );
+      const unfinished = facts === undefined ? undefined : rules.unfinished?.(facts);
+      adopt(found, result === undefined ? 'all' : (unfinished ?? []), isRequested);
     }
     return result && { facts };
   }
@@ -125,6 +133,6 @@ function confirmationTime(one: Condition): Millis {
   return hasCode(one, 'check.unavailable') ? BUSY_MS : CONFIRM_MS / 2;
 }
 
-function keyOf({ code, node, service, resource }: Condition): string {
-  return [code, node, service, resource].join(' ');
+function keyOf(one: Raised): string {
+  return `${identityOf(one)} ${one.check}`;
 }

@@ -52,7 +52,7 @@ export function aftermath({ lastFailover, view, nodes, at }: StatusDocument): Ad
   const node = nodes.find(({ name, standing }) => name === lastFailover.node && standing === 'member');
   if (node === undefined || view?.members.includes(node.name) !== true) return undefined;
   const log = { command: ['journalctl', '-b', '-1', '-n', '100'], on: node.name };
-  return advise`${node.name} rejoined at ${clockTime(node.since, at)}. For details, run: ${picket('why', node.name)}. For the log before the failure, run on ${node.name}: ${log}`;
+  return advise`${node.name} rejoined at ${clockTime(lastFailover.rejoined ?? node.since, at)}. For details, run: ${picket('why', node.name)}. For the log before the failure, run on ${node.name}: ${log}`;
 }
 
 function beginning({ asked, notice, deaf, why, confirmed, fence }: FailoverStatus): string {

@@ -3,10 +3,12 @@ import type { PortReport } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
+import { type Finding, finding, type Symptom } from '#src/conditions/findings.ts';
 import { listed } from '#src/conditions/format.ts';
 import { conditionsOf } from '../conditions.ts';
-import { asStep, type Finding, type Symptom, sorted } from './finding.ts';
+import { asStep, sorted } from './finding.ts';
 import { began, linkAddress } from './links.ts';
+import { NOT_REPLICATED } from './ports.ts';
 
 interface Cable {
   readonly link: string;
@@ -15,7 +17,7 @@ interface Cable {
   /** The addresses of all nodes on that link. */
   readonly addresses: readonly string[];
   readonly isReplication: boolean;
-  readonly since?: Millis;
+  readonly since?: Millis | undefined;
 }
 
 /** Returns the findings in the order of the report, which begins with the cables. See clusterFindings for the statuses. */
@@ -26,18 +28,17 @@ export function withCablesFirst(
   ports?: PortReport,
 ): readonly Finding[] {
   const cables = unplugged(status, all, ports);
-  const isExplained = ({ symptom }: Finding, cable: Cable): boolean =>
-    symptom !== undefined && explains(cable, symptom, status);
-  const causes = cables.map((cable) => {
-    const effects = findings.flatMap((one) => (isExplained(one, cable) && one.symptom?.effect) || []);
-    const error = findings.find((one) => isExplained(one, cable) && one.severity === 'error');
-    return {
-      ...cableFinding(cable, [...new Set(effects)], status),
-      ...(error && { severity: error.severity }),
-    };
-  });
+  const isExplained = ({ symptom, isUnreplicated }: Finding, cable: Cable): boolean =>
+    isUnreplicated ? cable.isReplication : symptom !== undefined && explains(cable, symptom, status);
+  const causes = cables.map((cable) =>
+    cableFinding(
+      cable,
+      findings.filter((one) => isExplained(one, cable)),
+      status,
+    ),
+  );
   const others = findings.filter((one) => !cables.some((cable) => isExplained(one, cable)));
-  return [...causes, ...sorted(others.map(({ symptom: _, ...rest }) => rest))];
+  return [...causes, ...sorted(others)];
 }
 
 /** A node reports its own carrier immediately, whereas the warning about the link appears only after the deadtime. */
@@ -68,8 +69,6 @@ function explains(cable: Cable, symptom: Symptom, status: StatusDocument): boole
       return (
         cable.addresses.includes(symptom.address) && symptom.ends.some((end) => cable.nodes.includes(end))
       );
-    case 'replication':
-      return cable.isReplication;
     case 'unreachable':
       return !cable.isReplication && cable.nodes.includes(symptom.from);
     case 'fence-device':
@@ -98,19 +97,17 @@ function hasCutOffDevices(
 
 function cableFinding(
   { link, nodes, since }: Cable,
-  effects: readonly string[],
+  explained: readonly Finding[],
   status: StatusDocument,
 ): Finding {
   const [node = status.node] = nodes;
-  const impact = effects.length === 0 ? '' : `. Likely effects: ${effects.join('; ')}`;
-  return {
-    code: 'link.no-carrier',
-    area: 'links',
-    severity: 'warning',
-    nodes,
-    text: `link ${link} has no carrier on ${listed(nodes)}. Check the cable and the ports at its ends${impact}`,
-    ...(since !== undefined && { since }),
-    // This command prints the interface name, which the operator needs to find the cable.
-    steps: [asStep(`ip -br address show to ${linkAddress(status, node, link)}`, node)],
-  };
+  const effects = explained.flatMap((one) =>
+    one.isUnreplicated ? NOT_REPLICATED : (one.symptom?.effect ?? []),
+  );
+  const impact = effects.length === 0 ? '' : `. Likely effects: ${[...new Set(effects)].join('; ')}`;
+  const text = `link ${link} has no carrier on ${listed(nodes)}. Check the cable and the ports at its ends${impact}`;
+  // This command prints the interface name, which the operator needs to find the cable.
+  const step = asStep(`ip -br address show to ${linkAddress(status, node, link)}`, node);
+  const severity = explained.find((one) => one.severity === 'error')?.severity ?? 'warning';
+  return finding('link.no-carrier', node, text, [step], { severity, nodes, since });
 }

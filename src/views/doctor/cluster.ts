@@ -4,11 +4,13 @@ import type { PortReport } from '#src/api/types/doctor.ts';
 import type { NodeStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { duration } from '#src/base/elapsed-time.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
+import { identityOf } from '#src/conditions/fault.ts';
+import { type Finding, finding } from '#src/conditions/findings.ts';
 import { listed } from '#src/conditions/format.ts';
 import { concerns, condition, isClusterWide } from '#src/conditions/full-catalog.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
 import { picket, startDaemon } from '#src/conditions/picket.ts';
-import { endingText, restoreBmcPower } from '#src/conditions/reported-remedies.ts';
+import { endingText } from '#src/conditions/reported-remedies.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Area, Condition } from '#src/conditions/types.ts';
 import { SNAPSHOT_SERVICE } from '#src/config/edit/held-guests.ts';
@@ -18,15 +20,7 @@ import { explains, fencingStates, statesOf } from '#src/views/derived/states.ts'
 import { conditionsOf, waitsOf } from '../conditions.ts';
 import { readinessNote } from '../status/readiness.ts';
 import { drillFindings } from './drills.ts';
-import {
-  asStep,
-  codeOf,
-  type Finding,
-  type HealthyArea,
-  NOT_REPLICATED,
-  type Symptom,
-  severityOf,
-} from './finding.ts';
+import { asStep, findingOf, type HealthyArea } from './finding.ts';
 import { healthyLinks, linkFindings } from './links.ts';
 import { witnessFindings } from './ports.ts';
 import { survivedPowerLosses } from './power-loss.ts';
@@ -52,7 +46,7 @@ export function clusterFindings(
       if (hasOwnFinding(one, reporter, status, all) || isRetested(one)) return [];
       if (hasCode(one, 'witness.unreachable') && reporter.witness) return witnessFindings(reporter);
       const found = one.kind === 'wait' ? waitFindings(one, reporter) : warningFindings(one, reporter);
-      return found.map((finding) => withManualRemedy(finding, one));
+      return found.map((shown) => withManualRemedy(shown, one));
     }),
   ];
 }
@@ -62,10 +56,9 @@ function distinct(all: readonly StatusDocument[]): readonly (readonly [Condition
   const seen = new Set<string>();
   return all.flatMap((status) => {
     const identity = (one: Condition): string => {
-      const { code, kind, node = kind === 'warning' ? status.node : '', service, resource, device } = one;
+      const { kind, node = kind === 'warning' ? status.node : '' } = one;
       // Both members report a split brain, and it is not specific to either of them.
-      const isShared = isClusterWide(one) || hasCode(one, 'drbd.split-brain');
-      return [code, isShared ? '' : node, service, resource, device].join('\n');
+      return identityOf({ ...one, node: isClusterWide(one) || hasCode(one, 'drbd.split-brain') ? '' : node });
     };
     const fresh = conditionsOf(status).filter(
       (one) => !seen.has(identity(one)) && !all.some(({ node }) => node === one.reportedBy),
@@ -105,26 +98,25 @@ function shownStates(status: StatusDocument): readonly State[] {
 }
 
 function stateFinding(one: State): Finding {
-  const { area, node, text, since, steps, causes } = one;
+  const { node = '', text, since, steps, causes } = one;
   const fix = steps.length === 0 ? causes?.[0]?.fix : undefined;
-  return {
-    code: codeOf(one),
-    area,
-    severity: severityOf(one),
+  return findingOf(one, {
     // The node of `failover.not-ready` is only assumed to fail.
-    nodes: node === undefined || causes !== undefined ? [] : [node],
+    ...(causes !== undefined && { nodes: [], isUnreplicated: causes.every(({ kind }) => kind === 'data') }),
     text: fix === undefined ? text : `${text} (${fix})`,
-    ...(since !== undefined && { since }),
+    since,
     steps: hasCode(one, 'service.failed') ? steps : oneLine(steps, picket('status')),
-    symptom: causes?.every(({ kind }) => kind === 'data') ? NOT_REPLICATED : symptomOf(one, node ?? ''),
-  };
+    ...symptomOf(one, node),
+  });
 }
 
 function untested({ name, fencing }: NodeStatus): readonly Finding[] {
   if (fencing?.armed !== 'yes' || fencing.proven !== null) return [];
-  const text = `fencing of ${name} has never been tested`;
-  const steps = [picket('fence', name, '--test')];
-  return [{ code: 'fence.untested', area: 'fencing', severity: 'warning', nodes: [name], text, steps }];
+  return [
+    finding('fence.untested', name, `fencing of ${name} has never been tested`, [
+      picket('fence', name, '--test'),
+    ]),
+  ];
 }
 
 function isRebootPending({ reboot }: NodeStatus): boolean {
@@ -140,32 +132,27 @@ function standby(node: NodeStatus, status: StatusDocument): readonly Finding[] {
     status.waits.some(({ since }) => since === directive.since)
   )
     return [];
-  const one = condition('node.standby', { node: name, who: directive.who, since: directive.since });
-  const { summary: text = one.text, steps } = one;
-  const severity = severityOf(one, status);
-  return [
-    { code: 'node.standby', area: 'services', severity, nodes: [name], text, since: directive.since, steps },
-  ];
+  const { who, since } = directive;
+  return [findingOf(condition('node.standby', { node: name, who, since }), { since }, status)];
 }
 
 function waitFindings(wait: Condition, status: StatusDocument): readonly Finding[] {
   if (isTransient(wait, status)) return [];
   const { at, node, nodes } = status;
   const { text: what, area, since = at, ends = [], steps } = wait;
-  const about = { code: codeOf(wait), severity: severityOf(wait, status), since };
   const lines = steps.map(commandLine);
   const rebooting = nodes.find(
     (one) => isRebootPending(one) && lines.includes(commandLine(picket('online', one.name))),
-  );
+  )?.name;
   // The suggested commands are not shown, because they would cancel the reboot or fence the node before it is drained.
   if (rebooting !== undefined) {
-    const { name } = rebooting;
-    return [{ ...about, area: 'services', nodes: [name], text: what, steps: [picket('why', name)] }];
+    const steps = [picket('why', rebooting)];
+    return [findingOf(wait, { area: 'services', nodes: [rebooting], text: what, since, steps }, status)];
   }
   const text = steps.length === 0 ? `${what} (${endingText(ends)})` : `${what}${firstTry(wait, status)}`;
   const offline = nodes.find(({ name, peer }) => peer !== 'self' && peer !== 'up' && concerns(wait, name));
   const otherwise = offline === undefined ? fallback(area, node) : startDaemon(offline.name);
-  return [{ ...about, area, nodes: [], text, steps: oneLine(steps, otherwise) }];
+  return [findingOf(wait, { nodes: [], text, since, steps: oneLine(steps, otherwise) }, status)];
 }
 
 /** A node that is missing at startup may only need its daemon started, which is worth trying before a power-off. */
@@ -176,43 +163,34 @@ function firstTry({ steps }: Condition, { view }: StatusDocument): string {
 }
 
 function warningFindings(warning: Condition, status: StatusDocument): readonly Finding[] {
-  const { area, node = status.node, text, summary = text, action, steps } = warning;
-  const severity = severityOf(warning);
-  return [
-    {
-      code: codeOf(warning),
-      area,
-      severity,
-      nodes: [node],
-      text: summary,
-      steps: action ? [action] : oneLine(steps, fallback(area, node)),
-      symptom: symptomOf(warning, node),
-    },
-  ];
+  const { area, node = status.node, action } = warning;
+  const steps = action ? [action] : oneLine(warning.steps, fallback(area, node));
+  return [findingOf({ ...warning, node }, { steps, ...symptomOf(warning, node) })];
 }
 
-function symptomOf(warning: Condition, node: string): Symptom | undefined {
+function symptomOf(warning: Condition, node: string): Pick<Finding, 'symptom' | 'isUnreplicated'> {
   if (hasCode(warning, 'fence.device-failed', 'fence.unarmed', 'fence.partly-armed')) {
     const effect = `a fence device of ${node} is unreachable, so fencing ${node} may fail`;
-    return { kind: 'fence-device', of: node, effect };
+    return { symptom: { kind: 'fence-device', of: node, effect } };
   }
   if (hasCode(warning, 'ping.failed'))
-    return { kind: 'unreachable', from: node, effect: `${node} cannot reach a ping target` };
+    return { symptom: { kind: 'unreachable', from: node, effect: `${node} cannot reach a ping target` } };
   // A failed disk, which these warnings also report, has a finding of its own.
   const isDegraded =
     hasCode(warning, 'resource.degraded') && /(?:^|\/)drbd:[^/]*$/.test(warning.resource ?? '');
-  return isDegraded || hasCode(warning, 'drbd.copy-unusable') ? NOT_REPLICATED : undefined;
+  return isDegraded || hasCode(warning, 'drbd.copy-unusable') ? { isUnreplicated: true } : {};
 }
 
 /** No command restores a node's power or corrects a password file, so such a remedy becomes part of the text. */
-function withManualRemedy(finding: Finding, one: Condition): Finding {
+function withManualRemedy(shown: Finding, one: Condition): Finding {
   const { kind, node, ends = [] } = one;
-  const restore = restoreBmcPower(node ?? '').text;
-  if (ends[0]?.text === restore) return { ...finding, text: `${finding.text} (${restore})` };
-  if (node === undefined || !hasCode(one, 'fence.failed', 'power.not-restored')) return finding;
   const first = ends.find(({ manual }) => kind === 'warning' || manual);
-  if (first === undefined || first.steps.length > 0) return finding;
-  return { ...finding, text: `${finding.text} (${first.text})`, steps: [picket('why', node)] };
+  if (node === undefined || first === undefined || first.steps.length > 0) return shown;
+  const text = `${shown.text} (${first.text})`;
+  if (hasCode(one, 'fence.device-failed')) return { ...shown, text };
+  return hasCode(one, 'fence.failed', 'power.not-restored')
+    ? { ...shown, text, steps: [picket('why', node)] }
+    : shown;
 }
 
 /** Reduces alternative steps to the first one that has no precondition. */
@@ -230,14 +208,11 @@ function oneLine(steps: readonly Step[], otherwise: Step): readonly Step[] {
 }
 
 function fallback(area: Area, node: string): Step {
-  switch (area) {
-    case 'disk':
-      return asStep('df -h /var/lib/picket', node);
-    case 'cluster.xml':
-      return asStep('picket check', node);
-    default:
-      return asStep('picket status', node);
-  }
+  const commands: Partial<Record<Area, string>> = {
+    disk: 'df -h /var/lib/picket',
+    'cluster.xml': 'picket check',
+  };
+  return asStep(commands[area] ?? 'picket status', node);
 }
 
 function withReadiness(well: HealthyArea, status: StatusDocument): HealthyArea {
@@ -271,16 +246,14 @@ export function healthyClusterAreas(
 
 /** Checks for services that have been disabled for a long time. */
 function disabledFindings({ services, at }: StatusDocument): readonly Finding[] {
-  const about = { code: 'service.disabled', area: 'services', severity: 'warning', nodes: [] } as const;
   return services
     .filter(({ state, since }) => state === 'disabled' && at - since > FORGOTTEN)
-    .map(({ id, since, why }) => ({
-      ...about,
-      since,
-      ...(id.startsWith(SNAPSHOT_SERVICE)
-        ? { text: `${id} still holds the disks of a snapshot`, steps: [picket('disk', 'list')] }
-        : { text: `${id} is disabled: ${why}`, steps: [picket('enable', id)] }),
-    }));
+    .map(({ id, since, why }) => {
+      const [text, step] = id.startsWith(SNAPSHOT_SERVICE)
+        ? [`${id} still holds the disks of a snapshot`, picket('disk', 'list')]
+        : [`${id} is disabled: ${why}`, picket('enable', id)];
+      return finding('service.disabled', undefined, text, [step], { since });
+    });
 }
 
 function healthyServices(status: StatusDocument): readonly HealthyArea[] {

@@ -1,26 +1,17 @@
 /** Reports failed and missing fencing drills. Neither affects the exit code. */
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { drillText } from '#src/conditions/drill.ts';
+import { type Finding, finding } from '#src/conditions/findings.ts';
 import { listed } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
-import type { Finding, Note } from './finding.ts';
+import type { Note } from './finding.ts';
 
 export function drillFindings({ nodes }: StatusDocument): readonly Finding[] {
   return nodes.flatMap(({ name, drill, reboot }): readonly Finding[] => {
     // The aborted directive is reported instead for as long as it exists.
     if (typeof drill?.failed !== 'string' || reboot?.drill === true) return [];
-    const text = drillText(name, drill);
-    return [
-      {
-        code: 'drill.failed',
-        area: 'fencing',
-        severity: 'warning',
-        nodes: [name],
-        text,
-        since: drill.at,
-        steps: [picket('drill', name)],
-      },
-    ];
+    const more = { area: 'fencing', severity: 'warning', since: drill.at } as const;
+    return [finding('drill.failed', name, drillText(name, drill), [picket('drill', name)], more)];
   });
 }
 

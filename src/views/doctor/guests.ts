@@ -1,10 +1,12 @@
 /** Checks the managed guests using the libvirt data from all nodes. */
 import type { GuestFinding, GuestNode, GuestReport } from '#src/api/types/guest-checks.ts';
 import type { GuestsResult } from '#src/api/types/guest-results.ts';
+import { type Finding, finding } from '#src/conditions/findings.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { whyUnchecked } from '#src/preflight/guests/unverified.ts';
-import { asStep, type Finding, type HealthyArea, type Note, severityOfCode, withRemedy } from './finding.ts';
+import { withRemedy } from '#src/preflight/host-problems.ts';
+import { asStep, type HealthyArea, type Note } from './finding.ts';
 
 /** `responsive` lists the nodes that have responded to the host checks. */
 export function guestFindings(
@@ -22,13 +24,13 @@ export function guestFindings(
     ...nodes.flatMap(({ node, problem, absence, findings }) => [
       ...(problem === '' || absence === 'not-member' || absence === 'no-response'
         ? []
-        : [{ ...unavailable(node, problem), ...(isUnused(node) && { severity: 'warning' as const }) }]),
+        : [unavailable(node, problem, isUnused(node) ? { severity: 'warning' } : {})]),
       ...(absence === 'no-response' && responsive.includes(node)
         ? [
-            {
-              ...unavailable(node, `cannot check the guests on ${node}: ${problem}`),
+            unavailable(node, `cannot check the guests on ${node}: ${problem}`, {
               severity: 'warning',
-            } as const,
+              unknown: true,
+            }),
           ]
         : []),
       ...findings.map((one) => ofHost(node, one, guests[0]?.name ?? '')),
@@ -43,56 +45,41 @@ function unchecked(host: GuestNode): readonly Finding[] {
   const why = whyUnchecked(host);
   if (why === undefined) return [];
   const text = `cannot check the guests on ${host.node}: ${why}`;
-  return [{ ...unavailable(host.node, text), steps: [picket('status')] }];
+  return [unavailable(host.node, text, { steps: [picket('status')], unknown: true })];
 }
 
-function unavailable(node: string, problem: string): Finding {
-  const steps = [asStep('virsh list --all', node)];
-  return {
-    code: 'check.unavailable',
+export function unavailable(node: string, problem: string, more: Partial<Finding>): Finding {
+  return finding('check.unavailable', node, problem, [asStep('virsh list --all', node)], {
     area: 'guests',
-    severity: severityOfCode('check.unavailable'),
-    nodes: [node],
-    text: problem,
-    steps,
-  };
+    ...more,
+  });
 }
 
 /** `guest` is the name of any guest, for the suggested `picket doctor GUEST` command that shows the details. */
-function ofHost(node: string, finding: GuestFinding, guest: string): Finding {
-  const { severity, text: message, fix: hint, steps = [] } = finding;
-  const details = guest === '' ? picket('guest', 'list') : picket('doctor', guest);
-  return {
-    code: 'guest.check-failed',
-    area: 'guests',
-    severity,
-    ...withRemedy(node, { message, hint, steps }, details),
-  };
+function ofHost(node: string, fault: GuestFinding, guest: string): Finding {
+  const { text, steps } = withRemedy(
+    node,
+    fault,
+    guest === '' ? picket('guest', 'list') : picket('doctor', guest),
+  );
+  return finding('guest.check-failed', node, text, steps, { severity: fault.severity });
 }
 
 /** Reports only the worst finding for each guest and node. `picket doctor GUEST` shows all, with their remedies. */
 function ofGuest({ name, findings, nodes }: GuestReport): readonly Finding[] {
   const steps = [picket('doctor', name)];
-  const summarize = (all: readonly GuestFinding[], about: readonly string[]): readonly Finding[] => {
+  const summarize = (all: readonly GuestFinding[], node?: string): readonly Finding[] => {
     const worst = all.find(({ severity }) => severity === 'error') ?? all[0];
     if (worst === undefined) return [];
     const others = all.filter(({ severity }) => severity === worst.severity).length - 1;
     const more = others === 0 ? '' : ` (and ${others} more)`;
-    const text = `${name}: ${worst.text}${more}`;
+    const { severity, text: cause, stops } = worst;
     return [
-      {
-        code: 'guest.check-failed',
-        area: 'guests',
-        severity: worst.severity,
-        nodes: about,
-        text,
-        cause: worst.text,
-        steps,
-      },
+      finding('guest.check-failed', node, `${name}: ${cause}${more}`, steps, { severity, cause, stops }),
     ];
   };
   const checked = nodes.filter((one) => whyUnchecked(one) === undefined);
-  return [...summarize(findings, []), ...checked.flatMap((one) => summarize(one.findings, [one.node]))];
+  return [...summarize(findings), ...checked.flatMap((one) => summarize(one.findings, one.node))];
 }
 
 export function leaseNotes({ guests }: GuestsResult): readonly Note[] {

@@ -2,11 +2,12 @@
 
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Code, hasCode } from '#src/conditions/catalog.ts';
+import { type Finding, finding } from '#src/conditions/findings.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { conditionsOf } from '../conditions.ts';
-import { asStep, codeOf, type Finding, type HealthyArea, severityOf } from './finding.ts';
+import { asStep, findingOf, type HealthyArea } from './finding.ts';
 
 /** The most specific fault comes first, because one end of a broken link often only detects that it is down. */
 const MOST_SPECIFIC: readonly Code[] = [
@@ -27,16 +28,7 @@ export function linkFindings(all: readonly StatusDocument[]): readonly Finding[]
       const steps = [diagnosticStep(best.fault, best.by)];
       const symptom = { kind: 'link', link } as const;
       return [
-        {
-          code: codeOf(best.fault),
-          area: 'links',
-          severity: severityOf(best.fault),
-          nodes: [],
-          text: best.fault.text,
-          ...began(link, all),
-          steps,
-          symptom,
-        },
+        findingOf(best.fault, { nodes: [], text: best.fault.text, ...began(link, all), steps, symptom }),
       ];
     },
   );
@@ -83,16 +75,7 @@ function lateness({ timing, node }: StatusDocument): readonly Finding[] {
   if (!proposal || deadtime === undefined || warntime === undefined) return [];
   if (proposal.deadtime <= deadtime) return [];
   const text = `heartbeats reach ${node} too late for a deadtime of ${deadtime / 1_000} s; use at least ${Math.ceil(proposal.deadtime / 100) / 10} s`;
-  return [
-    {
-      code: 'link.late',
-      area: 'links',
-      severity: 'warning',
-      nodes: [node],
-      text,
-      steps: [asStep('picket status --timing', node)],
-    },
-  ];
+  return [finding('link.late', node, text, [asStep('picket status --timing', node)])];
 }
 
 export function healthyLinks({ nodes }: StatusDocument): readonly HealthyArea[] {

@@ -3,9 +3,9 @@ import type { DoctorNode, DoctorResult, MemberLook } from '#src/api/types/doctor
 import type { HostFacts } from '#src/api/types/host-facts.ts';
 import { duration, took } from '#src/base/elapsed-time.ts';
 import type { Millis } from '#src/base/ports.ts';
+import { type Finding, finding } from '#src/conditions/findings.ts';
 import { bytes, listed, times } from '#src/conditions/format.ts';
 import { lowSpace } from '#src/conditions/low-space.ts';
-import type { Area } from '#src/conditions/types.ts';
 import {
   clocksDiffer,
   failedCheck,
@@ -17,7 +17,7 @@ import {
 } from '#src/preflight/host-problems.ts';
 import { diskDifferences } from '#src/preflight/storage-problems.ts';
 import { clockTime } from '../../conditions/times.ts';
-import { asStep, type Finding, type HealthyArea, problemFinding, severityOfCode } from './finding.ts';
+import { asStep, type HealthyArea } from './finding.ts';
 import { drbdFindings, healthyDrbd, uncomparedFindings } from './storage.ts';
 
 interface NodeReport {
@@ -36,14 +36,12 @@ export function nodeFindings({ nodes }: DoctorResult, now: Millis): readonly Fin
     if (diagnostics === null) return [...withoutReport(one), ...uncomparedFindings(one, nodes)];
     return [
       ...hostFindings(node, diagnostics.host, now),
-      ...keyFindings(node, diagnostics, nodes),
+      ...keyProblems(node, diagnostics.key, nodes.find(({ look }) => isUsableKey(look?.key))?.node),
       ...clockFindings(one, nodes),
       ...drbdFindings(node, diagnostics.drbd, diagnostics.spareDrbd),
-      ...diskDifferences({ ...diagnostics.host, node }, disks).map(problemFinding),
-      ...(diagnostics.strays ?? []).map((stray) =>
-        problemFinding(strayCopy(node, stray, diagnostics.status.services)),
-      ),
-      ...diagnostics.problems.map((problem) => problemFinding(failedCheck(node, problem))),
+      ...diskDifferences({ ...diagnostics.host, node }, disks),
+      ...(diagnostics.strays ?? []).map((stray) => strayCopy(node, stray, diagnostics.status.services)),
+      ...diagnostics.problems.map((problem) => failedCheck(node, problem)),
     ];
   });
 }
@@ -51,66 +49,50 @@ export function nodeFindings({ nodes }: DoctorResult, now: Millis): readonly Fin
 /** Reports a node that sent no diagnostics. Non-members are skipped, because the cluster checks report them. */
 function withoutReport({ node, problem, absence }: DoctorNode): readonly Finding[] {
   if (absence === 'not-member') return [];
-  if (absence !== 'too-old')
-    return [{ ...problemFinding(silentMember(node, problem)), text: `${node}: ${problem}` }];
+  if (absence !== 'too-old') return [silentMember(node, `${node}: ${problem}`)];
   const text = `cannot check the host of ${node}: its picketd is too old`;
-  const steps = [asStep('picket --version', node)];
-  return [{ code: 'check.unavailable', area: 'daemon', severity: 'warning', nodes: [node], text, steps }];
+  return [
+    finding('check.unavailable', node, text, [asStep('picket --version', node)], { severity: 'warning' }),
+  ];
 }
 
 /** The host checks, which also work when the daemon is not running. */
 export function hostFindings(node: string, facts: HostFacts, now: Millis): readonly Finding[] {
   const { unit, clock, disk, slowest, missingProbes = [] } = facts;
-  const found = systemProblems(node, facts).map(problemFinding);
-  const advise = (
-    code: Finding['code'],
-    area: Area,
+  const found = [...systemProblems(node, facts)];
+  function advise(
+    code: Parameters<typeof finding>[0],
     text: string,
     command: string | readonly string[],
-    since?: Millis | null,
-  ): void => {
-    const when = since === undefined || since === null ? {} : { since };
-    found.push({
-      code,
-      area,
-      severity: 'warning',
-      nodes: [node],
-      text,
-      steps: [asStep(command, node)],
-      ...when,
-    });
-  };
+    more?: Partial<Finding>,
+  ): void {
+    found.push(finding(code, node, text, [asStep(command, node)], more));
+  }
   if (unit !== undefined && unit.restarts > 0) {
     const last = unit.since === null ? '' : `, most recently at ${clockTime(unit.since, now)}`;
     const text = `picketd exited with an error and was restarted ${times(unit.restarts)}${last}`;
-    advise('daemon.crashed', 'daemon', text, 'journalctl -u picket -p warning -n 50');
+    advise('daemon.crashed', text, 'journalctl -u picket -p warning -n 50');
   }
   if (disk?.readOnly === false && disk.free < MIN_FREE_BYTES) {
     const text = `only ${bytes(disk.free)} free for ${disk.path} (${disk.mount}); at least ${bytes(MIN_FREE_BYTES)} is recommended`;
     // A small file system of its own can be mostly empty, and the daemon then raises no condition.
-    const severity = disk.free < lowSpace(disk.size) ? severityOfCode('disk.low') : 'warning';
-    const steps = [asStep(['du', '-xh', '--max-depth=2', '--threshold=1M', disk.mount], node)];
-    found.push({ code: 'disk.low', area: 'disk', severity, nodes: [node], text, steps });
+    const more = disk.free < lowSpace(disk.size) ? {} : ({ severity: 'warning' } as const);
+    advise('disk.low', text, ['du', '-xh', '--max-depth=2', '--threshold=1M', disk.mount], more);
   }
   if (slowest !== undefined && slowest.ms > SLOW_WRITE) {
     const text = `the disk that holds ${disk?.path ?? '/var/lib/picket'} is slow: a write took ${took(slowest.ms)}, and every cluster decision requires a write`;
-    advise('disk.slow', 'disk', text, 'journalctl -k -p warning -n 20', slowest.at);
+    advise('disk.slow', text, 'journalctl -k -p warning -n 20', { since: slowest.at });
   }
   if (clock !== undefined && !clock.synchronised) {
     const by =
       clock.by === '' ? 'no NTP service is running' : `${clock.by} is running but has not set the time`;
-    advise('clock.not-synchronized', 'clocks', `the clock is not synchronized: ${by}`, clock.mend);
+    advise('clock.not-synchronized', `the clock is not synchronized: ${by}`, clock.mend);
   }
   for (const { program, install } of missingProbes) {
     const text = `cannot detect duplicate service addresses without ${program}`;
-    advise('host.probe-missing', 'services', text, install);
+    advise('host.probe-missing', text, install);
   }
   return found;
-}
-
-function keyFindings(node: string, { key }: MemberLook, all: readonly DoctorNode[]): readonly Finding[] {
-  const source = all.find(({ look }) => isUsableKey(look?.key))?.node;
-  return keyProblems(node, key, source).map(problemFinding);
 }
 
 function clockFindings(
@@ -126,9 +108,7 @@ function clockFindings(
   const fix = wrong.look?.host.clock?.mend ?? 'timedatectl status';
   const side = clock.ahead > 0 ? 'ahead of' : 'behind';
   const text = `the clock of ${node} is ${took(Math.abs(clock.ahead))} ${side} ${here.node}`;
-  const steps = [asStep(fix, wrong.node)];
-  const severity = severityOfCode('clock.skew');
-  return [{ code: 'clock.skew', area: 'clocks', severity, nodes: [wrong.node], text, steps }];
+  return [finding('clock.skew', wrong.node, text, [asStep(fix, wrong.node)])];
 }
 
 /** One line for each area. The caller omits the areas that have errors. */

@@ -5,20 +5,15 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { isBlocked } from '#src/base/ports.ts';
 import { cannotConnect, listRules, MIGRATION_PORTS } from '#src/conditions/blocked-ports.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
+import { type Finding, finding, type Symptom } from '#src/conditions/findings.ts';
 import { openingSteps } from '#src/conditions/firewall.ts';
 import { listed } from '#src/conditions/format.ts';
 import { condition } from '#src/conditions/full-catalog.ts';
 import { statesOf } from '#src/views/derived/states.ts';
 import { conditionsOf } from '../conditions.ts';
-import {
-  asStep,
-  type Finding,
-  type HealthyArea,
-  NOT_REPLICATED,
-  type Symptom,
-  severityOfCode,
-} from './finding.ts';
+import { asStep, type HealthyArea } from './finding.ts';
 
+export const NOT_REPLICATED = 'DRBD does not replicate, so its services cannot move or fail over';
 const RANGE = MIGRATION_PORTS.join('-');
 
 export function portFindings({ tests }: PortReport): readonly Finding[] {
@@ -57,16 +52,12 @@ function findingOf(first: PortTest, all: readonly PortTest[]): Finding {
   const opening = sources.flatMap((source) =>
     openingSteps({ node: to, port: portOf(first), protocol: 'tcp', source, firewall }),
   );
-  const about = {
-    code: purpose === 'sessions' ? 'link.tcp-blocked' : 'link.port-blocked',
-    area: 'links',
-    nodes: [to],
-    steps: opening.length > 0 ? opening : [listRules(to)],
-    symptom: all.every((test) => test.address === address) ? portSymptom(first) : undefined,
-  } as const;
+  const code = purpose === 'sessions' ? 'link.tcp-blocked' : 'link.port-blocked';
+  const symptom = all.every((test) => test.address === address) ? portSymptom(first) : undefined;
+  const found = finding(code, to, '', opening.length > 0 ? opening : [listRules(to)], { symptom });
   if (first.result === 'unconnected') {
     const text = `${userOf(first)} is waiting for a connection on both nodes, so a firewall may block ${port}/tcp from ${from} to ${to} (${address})`;
-    return { ...about, severity: 'warning', text };
+    return { ...found, severity: 'warning', text };
   }
   const results = new Map(all.map((test) => [test.address, test.result]));
   const attempts = [...results].flatMap(([ip, result]) =>
@@ -75,18 +66,18 @@ function findingOf(first: PortTest, all: readonly PortTest[]): Finding {
   const blocked = { from, to, port, attempts };
   if (purpose === 'sessions') {
     const { summary = '' } = condition('link.tcp-blocked', { ...blocked, firewall });
-    return { ...about, severity: severityOfCode(about.code), text: summary };
+    return { ...found, text: summary };
   }
   // libvirt uses the lowest free port, so a firewall that allows only the start of the range rarely matters.
-  const severity = port === MIGRATION_PORTS[1] ? 'warning' : severityOfCode(about.code);
+  const severity = port === MIGRATION_PORTS[1] ? 'warning' : found.severity;
   const range = purpose === 'migration-data' ? ` (ports ${RANGE})` : '';
-  return { ...about, severity, text: `${cannotConnect(blocked)}, which ${userOf(first)} needs${range}` };
+  return { ...found, severity, text: `${cannotConnect(blocked)}, which ${userOf(first)} needs${range}` };
 }
 
 function portSymptom(test: PortTest): Symptom {
   const { purpose, address, from, to } = test;
   const user = purpose === 'sessions' ? 'picketd' : userOf(test);
-  const effect = (purpose === 'drbd' && NOT_REPLICATED.effect) || `${user} cannot use this link`;
+  const effect = purpose === 'drbd' ? NOT_REPLICATED : `${user} cannot use this link`;
   return { kind: 'port', address, ends: [from, to], effect };
 }
 
@@ -118,15 +109,5 @@ export function witnessFindings({ node, witness }: StatusDocument): readonly Fin
   const text = `the witness (${address}) does not respond on ${port}/udp, so it cannot vote. Check that picket-witness is running and that the firewalls allow this port`;
   const steps = [asStep(['ss', '-lunp', `sport = :${port}`], address)];
   const symptom = { kind: 'unreachable', from: node, effect: `${node} cannot reach the witness` } as const;
-  return [
-    {
-      code: 'witness.unreachable',
-      area: 'quorum',
-      severity: severityOfCode('witness.unreachable'),
-      nodes: [node],
-      text,
-      steps,
-      symptom,
-    },
-  ];
+  return [finding('witness.unreachable', node, text, steps, { symptom })];
 }

@@ -1,8 +1,11 @@
 /** Lists the problems and the resyncs of each node's DRBD resources. */
+
 import type { DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
 import type { DrbdResource } from '#src/base/ports.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
+import { type Finding, finding } from '#src/conditions/findings.ts';
 import { drbdProblems, isInSync } from '#src/preflight/storage-problems.ts';
-import { asStep, type Finding, type HealthyArea, problemFinding } from './finding.ts';
+import { asStep, type HealthyArea } from './finding.ts';
 
 export function drbdFindings(
   node: string,
@@ -10,7 +13,11 @@ export function drbdFindings(
   spare?: readonly string[],
 ): readonly Finding[] {
   const resyncs = 'problem' in drbd ? [] : drbd.flatMap((resource) => resyncFindings(node, resource));
-  return [...drbdProblems(node, drbd, spare).map(problemFinding), ...resyncs];
+  // Doctor's code for suspended I/O is also the code of a wait.
+  const problems = drbdProblems(node, drbd, spare).map((one) =>
+    hasCode(one, 'drbd.io-suspended') ? { ...one, code: 'drbd.suspended' } : one,
+  );
+  return [...problems, ...resyncs];
 }
 
 function resyncFindings(node: string, { name, connections }: DrbdResource): readonly Finding[] {
@@ -19,8 +26,7 @@ function resyncFindings(node: string, { name, connections }: DrbdResource): read
   const done = resyncs.flatMap((one) => one.done ?? []);
   const progress = done.length === 0 ? '' : `, ${Math.floor(Math.min(...done))} % done`;
   const text = `DRBD ${name}: resync in progress${progress}`;
-  const steps = [asStep(`drbdadm status ${name}`, node)];
-  return [{ code: 'drbd.resyncing', area: 'storage', severity: 'warning', nodes: [node], text, steps }];
+  return [finding('drbd.resyncing', node, text, [asStep(`drbdadm status ${name}`, node)])];
 }
 
 /** `all`: the resources of all nodes. */
@@ -43,13 +49,9 @@ export function uncomparedFindings(
   if (absence !== 'no-response' || subjects.length === 0) return [];
   const text = `cannot check ${subjects.join(' or ')}: ${node} did not respond`;
   return [
-    {
+    finding('check.unavailable', node, text, [asStep('picket doctor')], {
       area: 'storage',
-      nodes: [node],
       severity: 'warning',
-      code: 'check.unavailable',
-      text,
-      steps: [asStep('picket doctor')],
-    },
+    }),
   ];
 }

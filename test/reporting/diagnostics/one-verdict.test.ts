@@ -229,12 +229,30 @@ test('neither a timeout nor a restart of the reporter clears a fault, but doctor
   const pair = await startPair();
   pair.set(FAULTS['host.check-failed']);
   await pair.errors();
-  pair.set({ problems: [{ ...NO_FENCING, severity: 'warning', message: 'timed out', timedOut: true }] });
+  pair.set({ problems: [{ ...NO_FENCING, severity: 'warning', timedOut: true, unfinished: ['drbd'] }] });
   pair.daemon.restartParts();
   await pair.world.run(MINUTE);
   expect(pair.codes()).toContain('host.check-failed');
   pair.set({});
   expect(await pair.errors()).toEqual([]);
+  expect(pair.verdicts()).toEqual(['OK', 'OK']);
+});
+
+test('a program that always times out keeps only the findings of its own check', async () => {
+  const pair = await startPair();
+  const hung = {
+    ...NO_FENCING,
+    severity: 'warning',
+    check: 'unit',
+    timedOut: true,
+    unfinished: ['unit'],
+  } as const;
+  const silent = { silent: ['timed out'], silentAreas: ['storage'] } as const;
+  pair.set({ problems: [NO_FENCING, hung], host: { ...FAULTS['daemon.not-enabled'].host, ...silent } });
+  await pair.errors();
+  expect(pair.codes()).toEqual(expect.arrayContaining(['host.check-failed', 'daemon.not-enabled']));
+  pair.set({ problems: [hung], host: silent });
+  await pair.world.run(MINUTE);
   expect(pair.verdicts()).toEqual(['OK', 'OK']);
 });
 

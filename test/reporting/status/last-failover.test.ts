@@ -7,7 +7,14 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
 import { aftermath, failoverLine } from '#src/views/derived/failover.ts';
 import { lastFailover, observedFailovers } from '#src/views/last-failover.ts';
-import { eventsOf, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import {
+  asked,
+  eventsOf,
+  isWhole,
+  prefers,
+  runningCluster,
+  statusOf,
+} from '#test/cluster/support/cluster.ts';
 import { epoch, ledgerOf, record } from '#test/membership/support/samples.ts';
 
 /** Time of the last heartbeat. */
@@ -269,6 +276,31 @@ test('status points to the log of the previous boot only until the node has rebo
   } as FailoverStatus;
   expect(failoverLine({ ...status, lastFailover })).toContain('running services; it was found powered off');
 });
+
+test.each([true, false])(
+  'the time of the return outlasts a daemon restart (announced: %s)',
+  async (isAnnounced) => {
+    const world = await runningCluster({ nodes: 2, services: [{ name: 'web' }] });
+    world.apply({ kind: 'power-off', node: 2 });
+    await world.until('node2 is fenced', () => statusOf(world, 1).nodes[1]?.standing === 'fenced');
+    world.host(2).powerOn();
+    await world.until('node2 has rejoined', () => isWhole(world));
+    await world.run(60_000);
+    const shown = () => [1, 2].map((node) => aftermath(statusOf(world, node))?.text);
+    const before = shown();
+    expect(before).not.toContain(undefined);
+    // The fence is canceled when the daemon returns.
+    world.apply({ kind: 'device', node: 2, mode: 'does-nothing' });
+    if (isAnnounced) await asked(world, world.host(2).daemon?.restarting());
+    world.host(2).killDaemon();
+    await world.until('node2 is missed', () => statusOf(world, 1).nodes[1]?.peer !== 'up');
+    if (!isAnnounced)
+      await world.until('node2 is lost', () => statusOf(world, 1).nodes[1]?.standing === 'lost');
+    world.host(2).startDaemon();
+    await world.run(30_000);
+    expect(shown()).toEqual(before);
+  },
+);
 
 test('a start that is still in progress when the fenced node rejoins belongs to the failover', () => {
   const interrupted: readonly Entry[] = [

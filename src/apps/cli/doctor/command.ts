@@ -5,27 +5,22 @@ import type { DoctorResult } from '#src/api/types/doctor.ts';
 import type { GuestsResult } from '#src/api/types/guest-results.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
+import { type Finding, finding } from '#src/conditions/findings.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import { decisive } from '#src/views/derived/decisive.ts';
 import { alertNotes } from '#src/views/doctor/alerts.ts';
 import { withCablesFirst } from '#src/views/doctor/cables.ts';
+import { isRaisedFor, withoutPreventedChecks } from '#src/views/doctor/causes.ts';
 import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.ts';
 import { drillNotes } from '#src/views/doctor/drills.ts';
 import { failoverTimeNotes } from '#src/views/doctor/failover-time.ts';
-import {
-  asStep,
-  type Finding,
-  type HealthyArea,
-  type Report,
-  severityOfCode,
-} from '#src/views/doctor/finding.ts';
-import { guestFindings, healthyGuests, leaseNotes } from '#src/views/doctor/guests.ts';
+import { asStep, type HealthyArea, type Report } from '#src/views/doctor/finding.ts';
+import { guestFindings, healthyGuests, leaseNotes, unavailable } from '#src/views/doctor/guests.ts';
 import { healthyNodeAreas, hostFindings, nodeFindings } from '#src/views/doctor/nodes.ts';
 import { peerTimeoutNotes } from '#src/views/doctor/peer-timeout.ts';
 import { explainedPorts, healthyPorts } from '#src/views/doctor/ports.ts';
 import { powerLossNotes } from '#src/views/doctor/power-loss.ts';
-import { withoutRepeatedFaults } from '#src/views/doctor/reporting-faults.ts';
 import { resyncNotes } from '#src/views/doctor/resync-rate.ts';
 import { reportFields, reportText } from '#src/views/doctor/text.ts';
 import { untestedNotes } from '#src/views/doctor/untested.ts';
@@ -81,7 +76,7 @@ export async function examine(
   const ports = collected instanceof ControlError ? undefined : collected.ports;
   const findings = [
     ...hosts,
-    ...clusterFindings(status, all, ports).filter((one) => !hosts.some((host) => repeats(one, host))),
+    ...clusterFindings(status, all, ports).filter((one) => !hosts.some((host) => isRaisedFor(one, host))),
     ...(ports === undefined ? [] : explainedPorts(ports, all)),
     ...(guests instanceof ControlError
       ? [guestCheckFailure(guests, status.node)]
@@ -117,17 +112,12 @@ export async function examine(
   );
   // An area is not healthy if its errors are reported as the effects of a cable.
   const report = {
-    findings: withCablesFirst(withoutRepeatedFaults(shown), status, all, ports),
+    findings: withCablesFirst(withoutPreventedChecks(shown), status, all, ports),
     isIncomplete: missing.length > 0,
     notes,
     well: areasWithoutErrors({ findings, well }),
   };
   return { report, guests, collected };
-}
-
-/** The status shows a host's problem after the name of the host. */
-function repeats(shown: Finding, { text, nodes: [node], severity }: Finding): boolean {
-  return shown.severity === severity && shown.text === `${node}: ${text}`;
 }
 
 /** `more` holds additional JSON fields, which remain for compatibility with versions that checked only guests. */
@@ -181,34 +171,25 @@ function guestCheckFailure({ kind, message }: ControlError, node: string): Findi
     kind === 'timeout'
       ? `libvirt did not respond on every node within ${GUESTS_TIMEOUT_MS / 1_000} s`
       : message;
-  return {
-    code: 'check.unavailable',
-    area: 'guests',
-    severity: severityOfCode('check.unavailable'),
-    nodes: [],
-    text,
-    steps: [asStep('virsh list --all', node)],
-  };
+  return unavailable(node, text, { nodes: [], unknown: kind !== 'timeout' });
 }
 
 /** Findings for a daemon that reports its status but not the results of the host checks. */
 async function unseen(
-  { kind, problem, summary }: ControlError,
+  { kind, summary }: ControlError,
   { node }: StatusDocument,
   now: Millis,
 ): Promise<readonly Finding[]> {
-  const about = { code: 'check.unavailable', area: 'daemon', severity: 'warning', nodes: [node] } as const;
   if (kind === 'denied') {
     const text = 'host checks require root or membership in the picket group';
-    return [{ ...about, text, steps: [asStep('sudo picket doctor', node)] }];
+    return [
+      finding('check.unavailable', node, text, [asStep('sudo picket doctor', node)], { severity: 'warning' }),
+    ];
   }
-  const isOld = problem?.['status'] === 404;
-  const text = isOld
-    ? `picketd on ${node} is older than this command and does not support host checks`
-    : summary;
-  const steps = [asStep(isOld ? 'picket restart-daemon' : 'journalctl -u picket -n 50', node)];
-  const here = hostFindings(node, await hostHere(createFiles()), now);
-  return [{ ...about, severity: isOld ? 'warning' : severityOfCode(about.code), text, steps }, ...here];
+  const failure = finding('check.unavailable', node, summary, [asStep('journalctl -u picket -n 50', node)], {
+    unknown: true,
+  });
+  return [failure, ...hostFindings(node, await hostHere(createFiles()), now)];
 }
 
 function asControlError(error: unknown): ControlError {

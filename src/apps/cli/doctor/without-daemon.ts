@@ -2,9 +2,10 @@
 import type { ControlError } from '#src/api/client-error.ts';
 import type { HostFacts } from '#src/api/types/host-facts.ts';
 import type { Millis } from '#src/base/ports.ts';
+import { type Finding, finding } from '#src/conditions/findings.ts';
 import { createFiles } from '#src/host/files.ts';
-import { failedCheck, unusableKey } from '#src/preflight/host-problems.ts';
-import { asStep, type Finding, problemFinding, sorted } from '#src/views/doctor/finding.ts';
+import { failedCheck, stepsOn } from '#src/preflight/host-problems.ts';
+import { asStep, sorted } from '#src/views/doctor/finding.ts';
 import { hostFindings } from '#src/views/doctor/nodes.ts';
 import { type CheckedFile, checkFile } from '../config/check-command.ts';
 import { readHostname } from '../shared/hostname.ts';
@@ -34,19 +35,12 @@ export async function findWithoutDaemon(error: ControlError, now: Millis): Promi
 }
 
 function noFile(node: string, text: string): Finding {
-  return {
-    code: 'config.unreadable',
-    area: 'cluster.xml',
-    severity: 'error',
-    nodes: [node],
-    text,
-    steps: [asStep('picket init', node)],
-  };
+  return finding('config.unreadable', node, text, [asStep('picket init', node)], { severity: 'error' });
 }
 
 function fileFindings(node: string, { path, problems, key, config }: CheckedFile): readonly Finding[] {
   const found = problems.map((problem) => {
-    const { text, ...rest } = problemFinding(failedCheck(node, problem, asStep('picket check', node)));
+    const { text, ...rest } = failedCheck(node, problem, asStep('picket check', node));
     return { ...rest, text: `${path}:${problem.line}: ${text}` };
   });
   if (key === undefined || config === undefined) return found;
@@ -59,22 +53,23 @@ function fileFindings(node: string, { path, problems, key, config }: CheckedFile
     ? `. If no node has a key yet, generate one with picket keygen ${auth}. Otherwise, copy it from ${other}`
     : '';
   return [
-    problemFinding(unusableKey(node, `${key.summary}${more}`, key.steps, asStep(copy, node))),
+    finding('key.unusable', node, `${key.summary}${more}`, stepsOn(node, key.steps, asStep(copy, node))),
     ...found,
   ];
 }
 
 function daemonFinding(node: string, error: ControlError, { unit }: HostFacts, isBlocked: boolean): Finding {
-  const about = { code: 'daemon.unreachable', area: 'daemon', severity: 'error', nodes: [node] } as const;
-  const since = unit === undefined || unit.since === null ? {} : { since: unit.since };
   if (error.kind !== 'no-daemon') {
     const command = error.kind === 'denied' ? 'sudo picket doctor' : 'journalctl -u picket -n 50';
-    return { ...about, text: error.summary, steps: [asStep(command, node)] };
+    return finding('daemon.unreachable', node, error.summary, [asStep(command, node)], { severity: 'error' });
   }
   const state = unit === undefined ? '' : ` (systemd: ${unit.state})`;
   const first = isBlocked ? ', and cannot start until the errors above are fixed' : '';
   const text = `picketd is not running${state}${first}`;
   const isDown = unit === undefined || unit.state === 'inactive' || unit.state === 'failed';
   const command = isDown ? 'systemctl start picket' : 'journalctl -u picket -n 50';
-  return { ...about, ...since, text, steps: [asStep(command, node)] };
+  return finding('daemon.unreachable', node, text, [asStep(command, node)], {
+    severity: 'error',
+    since: unit?.since ?? undefined,
+  });
 }
