@@ -8,12 +8,14 @@ import type { Condition } from '#src/conditions/types.ts';
 export interface State extends Condition {
   /** The reasons for `failover.not-ready` that no other condition reports. The status JSON omits them. */
   readonly causes?: readonly ReadinessCause[];
+  /** The part of `text` after `summary`. The status JSON omits it too. */
+  readonly fix?: string;
 }
 
 export function state(
   code: StateCode,
   text: string,
-  facts: Facts & Pick<State, 'summary' | 'causes'>,
+  facts: Facts & Pick<State, 'summary' | 'causes' | 'fix'>,
   steps: readonly Step[] = [],
 ): State {
   const [level, area] = STATES[code];

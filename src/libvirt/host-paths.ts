@@ -12,6 +12,8 @@ export interface HostPath {
   readonly path: string;
   /** The guest creates a file in this directory. */
   readonly isWritten?: true;
+  /** The guest mounts this directory. */
+  readonly isShared?: true;
 }
 
 /** libvirt creates the directories of its own sockets when the guest starts. */
@@ -26,7 +28,10 @@ export function hostPathsOf(root: XmlNode): readonly HostPath[] {
   const all = [
     ...devices.flatMap(passedThrough),
     ...devices.flatMap(characterBackend),
-    ...at('shared directory', 'dir', 'devices', 'filesystem', 'source'),
+    ...at('shared directory', 'dir', 'devices', 'filesystem', 'source').map((one) => ({
+      ...one,
+      isShared: true as const,
+    })),
     ...at('program', 'path', 'devices', 'filesystem', 'binary'),
     ...at('program', 'path', 'devices', 'interface', 'script'),
     ...at('boot ROM', 'file', 'devices', 'interface', 'rom'),

@@ -1,4 +1,5 @@
 /** The wording of the failover readiness, which the reporter's events and all views share. */
+import { capitalized } from '#src/conditions/advise.ts';
 import { firstOf, listed } from '#src/conditions/format.ts';
 
 interface Outcome {
@@ -17,14 +18,11 @@ const IMPAIRMENTS: Readonly<Record<string, string>> = {
   'copies-differ': 'on a copy that may be damaged',
 };
 
-/** One line about the whole cluster. */
-export function readinessSummary({
-  state,
-  nodes,
-}: {
-  readonly state: string;
-  readonly nodes: readonly Outcome[];
-}): string {
+/** One line about the whole cluster. `isLabeled` is false below a title that already says that it is ready. */
+export function readinessSummary(
+  { state, nodes }: { readonly state: string; readonly nodes: readonly Outcome[] },
+  isLabeled = true,
+): string {
   const worst = nodes.filter((one) => one.state === state);
   if (state === 'not-ready') {
     const more = worst.length > MAX_NODES ? [`${worst.length - MAX_NODES} more nodes are affected`] : [];
@@ -41,7 +39,8 @@ export function readinessSummary({
     const yielding = [...new Set(nodes.flatMap((one) => one.yielding ?? []))];
     const price =
       yielding.length === 0 ? '' : `; ${firstOf(yielding, MAX_SERVICES)} would yield and stay stopped`;
-    return `Failover ready: ${nodes.length === 2 ? 'either' : 'any one'} node can fail${except}${price}`;
+    const text = `${nodes.length === 2 ? 'either' : 'any one'} node can fail${except}${price}`;
+    return isLabeled ? `Failover ready: ${text}` : capitalized({ text, steps: [] }).text;
   }
   const [cause] = worst.flatMap(({ causes }) => causes);
   const text = `Failover readiness is ${state === 'checking' ? 'still being checked' : 'unknown'}`;

@@ -19,7 +19,13 @@ const REPORT: GuestReport = {
       starts: false,
       migrates: false,
       findings: [
-        { severity: 'error', stops: 'start', text: 'there is no bridge br0', fix: 'make the bridge br0' },
+        {
+          code: 'guest.check-failed',
+          severity: 'error',
+          stops: 'start',
+          text: 'there is no bridge br0',
+          fix: 'make the bridge br0',
+        },
       ],
     },
   ],
@@ -128,7 +134,15 @@ test('guest list shows all guests, and doctor checks the managed ones and exits 
       {
         node: 'node2',
         problem: '',
-        findings: [{ severity: 'warning', stops: 'start', text: 'no hook', fix: 'install it' }],
+        findings: [
+          {
+            code: 'guest.check-failed',
+            severity: 'warning',
+            stops: 'start',
+            text: 'no hook',
+            fix: 'install it',
+          },
+        ],
       },
     ],
     guests: [REPORT, { ...REPORT, name: 'db0', service: 'vm:db0', on: [] }],

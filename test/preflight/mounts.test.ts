@@ -57,16 +57,21 @@ test('a pool that is not in fstab is missing while its directory is local', asyn
 
 test('one finding replaces those about the disks, even behind symbolic links', async () => {
   const images = ['/images/a', '/images/b'];
-  const findings = [...images, 'bridge br0'].map((one) => error(`${one} does not exist`, ''));
+  const findings = [...images, 'bridge br0'].map((one) =>
+    error(`${one} does not exist`, '', { subject: one }),
+  );
   const ports = host([], '/srv/nas/a\0/srv/nas/b\0');
   expect(await withMissingMounts(ports, { files: [], hostPaths: [] }, images, findings)).toMatchObject([
     { text: '/srv/nas is listed in /etc/fstab, but is not mounted' },
-    { text: 'bridge br0 does not exist' },
+    { subject: 'bridge br0' },
   ]);
 });
 
 test('a shared directory that is an empty mount point is a finding', async () => {
-  const domain = { files: [], hostPaths: [{ what: 'shared directory /srv/nas', path: '/srv/nas' }] };
+  const domain = {
+    files: [],
+    hostPaths: [{ what: 'shared directory /srv/nas', path: '/srv/nas', isShared: true as const }],
+  };
   expect(await withMissingMounts(host([]), domain, [], [])).toHaveLength(1);
   expect(await withMissingMounts(host(['/srv/nas nfs4']), domain, [], [])).toEqual([]);
 });

@@ -1,7 +1,7 @@
 /**
  * Members' replies about guests, and the report built from them. They are sent as JSON, so fields may only be added.
  */
-import type { Step } from '#src/conditions/step.ts';
+import type { Fault } from '#src/conditions/fault.ts';
 
 /** A guest in a host's libvirt. */
 export interface HostGuest {
@@ -85,6 +85,8 @@ export interface PeerReach {
   readonly timedOut?: boolean;
   /** The host whose key ssh has refused, because it has changed. */
   readonly changedKey?: string;
+  /** libvirt has the same host UUID on both nodes. */
+  readonly isSameHost?: boolean;
   /** The connection works, but the ports of the memory stream are blocked. */
   readonly blocked?: Readonly<Record<'cause' | 'fix', string>>;
 }
@@ -105,22 +107,17 @@ export interface HostDisk {
   readonly isJudged?: boolean;
 }
 
-/** A reason why a guest cannot start on a host or migrate to it. */
-export interface GuestFinding {
+/** A fault that prevents a guest from starting on a host or migrating to it. `steps` are shown instead of `fix`. */
+export interface GuestFinding extends Pick<Fault, 'code' | 'text' | 'steps' | 'unknown' | 'node' | 'cause'> {
   readonly severity: 'error' | 'warning';
-  /** The operation that is prevented. `start` also prevents migration. */
   readonly stops: 'start' | 'migration';
-  readonly text: string;
-  /** The suggested remedy. */
   readonly fix: string;
+  /** The path, network or secret that is missing or unusable. */
+  readonly subject?: string;
   /** The guest would destroy data, so `--force` does not override the finding. */
   readonly unsafe?: boolean;
-  /** The check gave no result, so the guest is neither fit nor unfit. */
-  readonly unknown?: boolean;
   /** The finding does not affect the host on which the guest runs. */
   readonly takeoverOnly?: boolean;
-  /** The commands to show instead of `fix`, if any. Set on findings about the host. */
-  readonly steps?: readonly Step[];
 }
 
 /** A guest of the cluster. */

@@ -12,18 +12,24 @@ import {
   object,
   oneOf,
   optional,
+  type Schema,
   schemaOf,
   shortText,
   text,
 } from './schema.ts';
 import { steps } from './step.ts';
 
+/** A finding from release 0.3.0 has no code, so it matches none. */
 export const finding = schemaOf<GuestFinding>()(
   object({
+    code: optional(text('`guest.check-failed` or `check.unavailable`')) as unknown as Schema<string>,
     severity: oneOf(['error', 'warning']),
     stops: oneOf(['start', 'migration'], 'The operation that is prevented; `start` includes migration'),
     text: text(),
     fix: text(),
+    node: optional(text('The host, if the finding is about it and not about the guest')),
+    subject: optional(text('The path, network or secret that is missing or unusable')),
+    cause: optional(text('The error that libvirt has reported')),
     unsafe: optional(flag('The guest would destroy data, so `force` does not override the finding')),
     unknown: optional(flag('The check gave no result')),
     takeoverOnly: optional(flag('The finding does not affect the host on which the guest runs')),

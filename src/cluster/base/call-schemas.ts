@@ -191,6 +191,7 @@ export const guestFit = object({
       why: text(),
       timedOut: optional(flag()),
       changedKey: optional(text()),
+      isSameHost: optional(flag()),
       blocked: optional(object({ cause: text(), fix: text() })),
     }),
   ),

@@ -59,7 +59,9 @@ export async function inspectBackingFiles(
       paths.push(path);
       const fix = 'copy the file to this host under the same path, or keep it on shared storage';
       if (state === 'missing')
-        findings.push(error(`disk ${disk.target}: its backing file ${path} does not exist`, fix));
+        findings.push(
+          error(`disk ${disk.target}: its backing file ${path} does not exist`, fix, { subject: path }),
+        );
     }
   }
   return { findings, paths, omitted };

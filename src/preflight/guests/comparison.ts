@@ -11,12 +11,13 @@ export function compareHosts(own: GuestFit, first: GuestFit, reference: string):
   }
   const hasFeatures = own.features !== undefined && first.features !== undefined;
   if (!hasFeatures && own.cpu !== first.cpu && own.cpu !== '' && first.cpu !== '')
-    found.push({
-      severity: 'warning',
-      stops: 'migration',
-      text: `this host's CPU is ${own.cpu}, but ${reference} has ${first.cpu}`,
-      fix: 'give the guest a CPU model that both hosts support (mode="custom"), or live migration may fail',
-    });
+    found.push(
+      warning(
+        'migration',
+        `this host's CPU is ${own.cpu}, but ${reference} has ${first.cpu}`,
+        'give the guest a CPU model that both hosts support (mode="custom"), or live migration may fail',
+      ),
+    );
   return found;
 }
 

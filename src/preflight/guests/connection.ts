@@ -56,8 +56,6 @@ export function createTunnelTest(
   };
 }
 
-const SAME_HOST = 'both hosts have the libvirt UUID';
-
 /** The document lists every machine type, and is too large to parse between heartbeats. */
 function hostUuid(capabilities: Answer): string {
   return capabilities.kind === 'done' ? (/<host>\s*<uuid>([^<]+)/.exec(capabilities.stdout)?.[1] ?? '') : '';
@@ -70,7 +68,9 @@ export async function testMigrationTarget(ports: VirshPorts, uri: string): Promi
   const [own, theirs] = await Promise.all(
     [QEMU_URI, uri].map((one) => virshAt(ports, one)(['capabilities']).then(hostUuid)),
   );
-  return own !== '' && own === theirs ? { ...test, why: `${SAME_HOST} ${own}` } : test;
+  return own !== '' && own === theirs
+    ? { ...test, why: `both hosts have the libvirt UUID ${own}`, isSameHost: true }
+    : test;
 }
 
 /** Never rejects. */
@@ -98,7 +98,7 @@ export function createRouteTest(
       const attempt = tests.getOrInsertComputed(uri, connect);
       const result = await attempt;
       if (result.why === '') return undefined;
-      if (result.why.startsWith(SAME_HOST)) return result;
+      if (result.isSameHost) return result;
       failures.push(result);
     }
     return failures.find(({ changedKey }) => changedKey !== undefined) ?? failures[0];
@@ -110,15 +110,18 @@ export function connectionFault(
   to: string,
   test: ConnectionTest,
 ): { readonly cause: string; readonly fix: Advice; readonly timedOut: boolean } {
-  const { uri, why, timedOut = false } = test;
-  const cause = why.startsWith(SAME_HOST)
+  const { uri, why, timedOut = false, isSameHost } = test;
+  const cause = isSameHost
     ? `${from} cannot migrate guests to ${to}, because ${why}`
     : `${from} cannot connect to libvirt on ${to} (${uri}): ${why}`;
   return { cause, fix: connectionRemedy(from, test), timedOut };
 }
 
-export function connectionRemedy(from: string, { uri, why, changedKey, timedOut }: ConnectionTest): Advice {
-  if (why.startsWith(SAME_HOST))
+export function connectionRemedy(
+  from: string,
+  { uri, why, changedKey, timedOut, isSameHost }: ConnectionTest,
+): Advice {
+  if (isSameHost)
     return advise`on ${from}, set host_uuid in /etc/libvirt/libvirtd.conf (or virtqemud.conf) to the output of uuidgen, and restart that daemon`;
   const works = advise`${run(from, 'virsh', '-c', uri, 'uri')} must succeed as root without prompting`;
   if (/^[a-z]+\+tls:/.test(uri) && timedOut !== true)

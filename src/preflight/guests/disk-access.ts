@@ -63,12 +63,13 @@ export async function accessFindings(
   const denied = new Map(
     [...output.matchAll(/^(\S+) (enter|read|write) (.+)$/gm)].map((one) => [one[0], one]),
   );
-  const found = [...denied.values()].map(([, user, verb, path]) =>
+  const found = [...denied.values()].map(([, user, verb, path = '']) =>
     error(
       `QEMU's user ${user} cannot ${verb} ${path}`,
       verb === 'enter'
         ? 'give that user execute permission on the directory, for example with chmod o+x'
         : 'correct the owner and the mode of the file. On NFS, that user needs the same ID on all nodes',
+      { subject: path },
     ),
   );
   // QEMU may be configured to run unconfined.

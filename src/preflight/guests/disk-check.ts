@@ -92,16 +92,18 @@ async function inspectDisk(
 async function inspectPath(ports: HostPorts, disk: GuestDisk, devices: DrbdDevices): Promise<Inspection> {
   const { target, source } = disk;
   const bare: HostDisk = { target, source, identity: '', size: 0 };
+  const failed = (why: string, fix: string): Inspection => [
+    bare,
+    [error(`disk ${target}: ${why}`, fix, { subject: source })],
+  ];
   const stat = await ports.files.stat(source).catch((cause: HostError) => cause);
   if (stat instanceof Error) {
     const why = stat.code === 'ETIMEDOUT' ? `the storage of ${source} does not respond` : stat.message;
-    return [bare, [error(`disk ${target}: ${why}`, "restore this host's access to the storage")]];
+    return failed(why, "restore this host's access to the storage");
   }
-  if (stat === undefined) {
-    if (disk.optional) return [bare, []];
-    return [bare, [error(`disk ${target}: ${source} does not exist`, missingDiskFix(disk))]];
-  }
-  if (stat.kind === 'directory') return [bare, [error(`disk ${target}: ${source} is a directory`, '')]];
+  if (stat === undefined)
+    return disk.optional ? [bare, []] : failed(`${source} does not exist`, missingDiskFix(disk));
+  if (stat.kind === 'directory') return failed(`${source} is a directory`, '');
   if (stat.kind === 'other') return blockDisk(ports, disk, devices);
   if (isRemovable(disk) || disk.readonly) return [{ ...bare, identity: 'read only', size: stat.size }, []];
   return fileDisk(ports, disk, stat.size);
@@ -136,7 +138,7 @@ async function fileDisk(ports: HostPorts, { target, source }: DomainDisk, size: 
   const text = `disk ${target}: ${source} is on a local file system (${type} at ${mounted})`;
   const fix =
     'move the disk to DRBD, a LUN or a shared file system, so that the path refers to the same disk on every node';
-  return [disk, [{ ...error(text, fix), takeoverOnly: true }]];
+  return [disk, [error(text, fix, { subject: source, takeoverOnly: true })]];
 }
 
 async function blockDisk(ports: HostPorts, disk: DomainDisk, devices: DrbdDevices): Promise<Inspection> {
@@ -162,7 +164,7 @@ async function blockDisk(ports: HostPorts, disk: DomainDisk, devices: DrbdDevice
   if (!mustBeWritable) return [found, []];
   if (!(await isReadOnly(ports, numbers))) return [found, [], numbers];
   const fix = `give this host write access to the disk, then run there: blockdev --setrw ${source}`;
-  return [found, [error(`disk ${target}: ${source} is read-only`, fix)]];
+  return [found, [error(`disk ${target}: ${source} is read-only`, fix, { subject: source })]];
 }
 
 /** Reads only sysfs, so it is cheap and does not hang on dead storage. Never rejects. */

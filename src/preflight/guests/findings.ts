@@ -1,12 +1,12 @@
 /** Creates the findings of the guest checks. */
 import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 
-export function error(text: string, fix: string, stops: GuestFinding['stops'] = 'start'): GuestFinding {
-  return { severity: 'error', stops, text, fix };
+export function error(text: string, fix: string, more: Partial<GuestFinding> = {}): GuestFinding {
+  return { code: 'guest.check-failed', severity: 'error', stops: 'start', text, fix, ...more };
 }
 
 export function warning(stops: GuestFinding['stops'], text: string, fix: string): GuestFinding {
-  return { severity: 'warning', stops, text, fix };
+  return error(text, fix, { severity: 'warning', stops });
 }
 
 /** Compares the UUID of a host's own guest with that of the guest that it would have to define. */

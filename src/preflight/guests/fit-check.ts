@@ -214,7 +214,7 @@ async function fileFindings(
             `${path} (nvram) does not exist, so the guest would start with empty NVRAM`,
             COPY_FIX,
           )
-        : error(`${path} (${what}) does not exist`, COPY_FIX),
+        : error(`${path} (${what}) does not exist`, COPY_FIX, { subject: path }),
     );
 }
 
@@ -230,7 +230,7 @@ async function hostPathFindings(
   const fix = `provide it on this host, or remove it from the guest ${HOW_TO_EDIT}`;
   return domain.hostPaths
     .filter((_, index) => there[index] === undefined)
-    .map(({ what }) => error(`${what} does not exist`, fix));
+    .map(({ what, path }) => error(`${what} does not exist`, fix, { subject: path }));
 }
 
 async function networkFindings(
@@ -244,12 +244,17 @@ async function networkFindings(
       const active = await virsh(['net-list', '--name']);
       const isActive = active.kind === 'done' && active.stdout.split('\n').includes(source);
       const fix = `define the network if necessary, and run on this host: virsh net-start ${source}; virsh net-autostart ${source}`;
-      if (!isActive) found.set(source, error(`libvirt network ${source} is not active on this host`, fix));
+      if (!isActive)
+        found.set(
+          source,
+          error(`libvirt network ${source} is not active on this host`, fix, { subject: source }),
+        );
     } else if (kind !== 'other') {
       const there = await files.stat(`/sys/class/net/${source}`).catch(() => undefined);
       const what = kind === 'bridge' ? 'bridge' : 'interface';
       const fix = `create ${what} ${source} on this host, as on the other nodes`;
-      if (there === undefined) found.set(source, error(`${what} ${source} does not exist`, fix));
+      if (there === undefined)
+        found.set(source, error(`${what} ${source} does not exist`, fix, { subject: source }));
     }
   }
   return [...found.values()];
@@ -286,15 +291,13 @@ export async function withMissingMounts(
   images: readonly string[],
   findings: readonly GuestFinding[],
 ): Promise<readonly GuestFinding[]> {
-  const isAbout = ({ severity, text }: GuestFinding, path: string): boolean =>
-    severity === 'error' && text.includes(path);
+  const isAbout = ({ severity, subject }: GuestFinding, path: string): boolean =>
+    severity === 'error' && subject === path;
   const faulty = [...images, ...[...files, ...hostPaths].map(({ path }) => path)].filter((path) =>
     findings.some((finding) => isAbout(finding, path)),
   );
   // A shared directory that is itself the mount point exists without the mount, but is empty.
-  const shared = hostPaths.flatMap(({ what, path }) =>
-    what.startsWith('shared directory') ? `${path.replace(/\/$/, '')}/.` : [],
-  );
+  const shared = hostPaths.flatMap(({ isShared, path }) => (isShared ? `${path.replace(/\/$/, '')}/.` : []));
   // Only a path inside the directory triggers its automount.
   await inspectPaths(ports, shared);
   const missing = [...(await missingMounts(ports, [...faulty, ...shared]))].filter(
@@ -302,7 +305,7 @@ export async function withMissingMounts(
   );
   const mounts = new Set(missing.map(([, mount]) => mount));
   return [
-    ...[...mounts].map(({ message, fix }) => ({ ...error(message, fix.text), steps: fix.steps })),
+    ...[...mounts].map(({ message, fix }) => error(message, fix.text, { steps: fix.steps })),
     ...findings.filter((finding) => !missing.some(([path]) => isAbout(finding, path))),
   ];
 }

@@ -5,7 +5,7 @@ import { runScript } from '#src/libvirt/shell.ts';
 import { QUERY_MS, type Virsh } from '#src/libvirt/virsh.ts';
 import { isLibvirtState } from '#src/preflight/guests/firmware-state.ts';
 import type { HostPorts } from './disk-check.ts';
-import { error } from './findings.ts';
+import { error, warning } from './findings.ts';
 import { unverified } from './unverified.ts';
 
 /** Finds the state that the guest would lack on this host. Never rejects. */
@@ -16,19 +16,21 @@ export async function stateFindings(
 ): Promise<readonly GuestFinding[]> {
   const findings: GuestFinding[] = [];
   if (tpm === 'host')
-    findings.push({
-      severity: 'warning',
-      stops: 'start',
-      text: "the guest uses its host's TPM, so its keys are not available on any other host",
-      fix: `give the guest an emulated TPM with picket guest edit ${name}`,
-    });
+    findings.push(
+      warning(
+        'start',
+        "the guest uses its host's TPM, so its keys are not available on any other host",
+        `give the guest an emulated TPM with picket guest edit ${name}`,
+      ),
+    );
   else if (tpm !== undefined && !isLibvirtState(tpm))
-    findings.push({
-      severity: 'warning',
-      stops: 'start',
-      text: `Picket does not copy the guest's TPM state in ${tpm} between hosts`,
-      fix: 'make sure that this path is on shared storage',
-    });
+    findings.push(
+      warning(
+        'start',
+        `Picket does not copy the guest's TPM state in ${tpm} between hosts`,
+        'make sure that this path is on shared storage',
+      ),
+    );
   return [
     ...findings,
     ...(await secretFindings(ports, virsh, secrets)),
@@ -62,9 +64,12 @@ async function secretFindings(
       return error(
         `the libvirt secret ${secret} is not defined on this host`,
         'create it with virsh secret-define and virsh secret-set-value',
+        { subject: secret },
       );
     const fix = `run on this host: virsh secret-set-value ${uuid} --interactive`;
-    return empty.includes(uuid) ? error(`the libvirt secret ${secret} has no value on this host`, fix) : [];
+    return empty.includes(uuid)
+      ? error(`the libvirt secret ${secret} has no value on this host`, fix, { subject: uuid })
+      : [];
   });
 }
 

@@ -1,4 +1,5 @@
 /** Finds host settings that endanger guests, such as a missing libvirt hook or a unit that starts guests at boot. */
+
 import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import type { Commands, Files } from '#src/base/ports.ts';
 import { advise } from '#src/conditions/advise.ts';
@@ -6,6 +7,7 @@ import { isXenHost } from '#src/libvirt/host-uri.ts';
 import { libvirtDaemon } from '#src/libvirt/units.ts';
 import type { Complaint } from '../requirements.ts';
 import { guestStarter } from '../units.ts';
+import { error, warning } from './findings.ts';
 
 const HOOKS = '/etc/libvirt/hooks';
 /** Must match the version in packaging/libvirt/picket. */
@@ -36,13 +38,13 @@ export async function checkHost(
       found.push(asFinding(guestStarter(unit)));
   }
   if (postcopy.length > 0 && (await forbidsPostcopy(ports.files)))
-    found.push({
-      severity: 'warning',
-      stops: 'migration',
-      text: `${USERFAULTFD} is 0, so guests with postcopy="yes" cannot migrate live to this host (${postcopy.join(', ')})`,
-      fix: `echo ${USERFAULTFD}=1 >/etc/sysctl.d/60-qemu-postcopy.conf; sysctl --system`,
-      steps: [],
-    });
+    found.push(
+      warning(
+        'migration',
+        `${USERFAULTFD} is 0, so guests with postcopy="yes" cannot migrate live to this host (${postcopy.join(', ')})`,
+        `echo ${USERFAULTFD}=1 >/etc/sysctl.d/60-qemu-postcopy.conf; sysctl --system`,
+      ),
+    );
   return found;
 }
 
@@ -63,7 +65,7 @@ export function asFindings(problems: readonly Complaint[]): readonly GuestFindin
 }
 
 function asFinding({ severity = 'warning', message, hint = '', steps = [] }: Complaint): GuestFinding {
-  return { severity, stops: 'start', text: message, fix: hint, steps };
+  return error(message, hint, { severity, steps });
 }
 
 const USERFAULTFD = 'vm.unprivileged_userfaultfd';

@@ -21,7 +21,7 @@ export async function readOnlyPaths(
     const { path: at = '/', options = [] } = mountOf(mounts, path) ?? {};
     if (!options.some((option) => READ_ONLY.includes(option))) return [];
     const fix = `check the kernel log of this host for errors, then mount ${at} read-write`;
-    return error(`${path} is on a read-only file system`, fix);
+    return error(`${path} is on a read-only file system`, fix, { subject: path });
   });
 }
 

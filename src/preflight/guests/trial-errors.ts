@@ -67,7 +67,7 @@ export function explainRefusal({ code, stderr }: Refusal, template: string | und
   if (cause.includes(SCRATCH) || cause.includes('master var store') || (template && cause.includes(template)))
     return { kind: 'unproven', why: `libvirt cannot prepare the stand-in's files: ${cause}` };
   const fix = code === REFUSAL.otherCpu ? CPU_FIX : remedyFor(cause);
-  return { kind: 'failed', findings: [error(`a trial start failed: ${cause}`, fix)] };
+  return { kind: 'failed', findings: [error(`a trial start failed: ${cause}`, fix, { cause })] };
 }
 
 export function remedyFor(cause: string): string {

@@ -4,7 +4,11 @@ import { warning } from './findings.ts';
 
 export function unverified(what: string, why: string): GuestFinding {
   const fix = 'correct the cause on this host, then repeat the check with picket doctor';
-  return { ...warning('start', `cannot check ${what}: ${why}`, fix), unknown: true };
+  return {
+    ...warning('start', `cannot check ${what}: ${why}`, fix),
+    code: 'check.unavailable',
+    unknown: true,
+  };
 }
 
 /** Returns the reason if the node could not check the guest at all. `starts` is then false, but proves nothing. */

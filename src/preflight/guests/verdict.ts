@@ -127,7 +127,7 @@ function isOnNfs4(name: string, fits: readonly NodeFits[]): boolean {
 /** Adds the faults of each host to the report about a new guest. They do not prevent adding it. */
 export function withHostWarnings(report: GuestReport, hosts: readonly NodeGuests[]): GuestReport {
   const warnings = hosts.flatMap(({ node, host = [] }) =>
-    host.map((one): GuestFinding => ({ ...one, severity: 'warning', text: `${node}: ${one.text}` })),
+    host.map((one): GuestFinding => ({ ...one, severity: 'warning', node, text: `${node}: ${one.text}` })),
   );
   return { ...report, findings: [...report.findings, ...warnings] };
 }
@@ -206,7 +206,7 @@ function nodeFindings(
   const isAbsent = (host?.absence ?? fit.absence) !== undefined;
   // Only the check is unavailable. This remains an error, so that `picket guest add` refuses an unchecked guest.
   if (host?.problem === '' && fit.absence === 'no-response')
-    return [{ ...error(silent, 'see picket status'), unknown: true }];
+    return [error(silent, 'see picket status', { code: 'check.unavailable', unknown: true })];
   if (silent !== '') return [error(silent, isAbsent ? `see picket why ${node}` : START_LIBVIRT)];
   const own = fitOf(name, fit);
   const other = host?.guests.find((one) => one.name === name);
@@ -230,12 +230,10 @@ function nodeFindings(
 function routeFinding(name: string, fault: RouteFault, known: readonly Known[]): GuestFinding {
   const { from, cause, fix, isCpu, isTolerated } = fault;
   const found = isCpu
-    ? error(
-        `the guest cannot migrate live from ${from}, because ${cause}`,
-        commonCpuRemedy(name).text,
-        'migration',
-      )
-    : error(cause, fix, 'migration');
+    ? error(`the guest cannot migrate live from ${from}, because ${cause}`, commonCpuRemedy(name).text, {
+        stops: 'migration',
+      })
+    : error(cause, fix, { stops: 'migration' });
   // A guest without a fixed model boots on any host.
   const hasModel = known.some(({ node, runningCpu }) => node === from && runningCpu.includes('<model'));
   return isTolerated || (isCpu && !hasModel) ? asWarning(found) : found;

@@ -108,7 +108,13 @@ async function isRunning(virsh: Virsh, guest: string): Promise<boolean> {
 function unverifiedBy(guest: string, verdict: TrialVerdict | undefined): readonly GuestFinding[] {
   if (verdict?.kind !== 'inconclusive') return [];
   const text = `the guest was not verified with a trial start: ${verdict.why}`;
-  return [{ ...warning('start', text, `repeat the check with picket doctor ${guest}`), unknown: true }];
+  return [
+    {
+      ...warning('start', text, `repeat the check with picket doctor ${guest}`),
+      code: 'check.unavailable',
+      unknown: true,
+    },
+  ];
 }
 
 function trialNote(verdict: TrialVerdict | undefined): Pick<GuestFit, 'trial'> {

@@ -156,7 +156,7 @@ function minimalStandIn(xml: string, source?: XmlNode): string {
 function failure(image: NetworkImage, cause: string): TrialFailure {
   const fix = REMEDIES.find(([pattern]) => pattern.test(cause))?.[1] ?? GENERAL_FIX;
   const text = `disk ${image.target}: cannot open ${nameOf(image)} on ${serverOf(image)}: ${cause}`;
-  return { kind: 'failed', findings: [error(text, fix)] };
+  return { kind: 'failed', findings: [error(text, fix, { cause })] };
 }
 
 function nameOf({ source: { attributes } }: NetworkImage): string {

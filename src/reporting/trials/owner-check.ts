@@ -101,7 +101,7 @@ export function createOwnerCheck(
     const findings = [
       ...(direct?.findings ?? [])
         // The advice for a missing disk would not save the data.
-        .filter(({ text }) => !deleted.some((path) => text.includes(path)))
+        .filter(({ subject = '' }) => !deleted.includes(subject))
         .map((one) => (one.takeoverOnly ? asWarning(one) : one)),
       ...devices,
       ...(typeof checked === 'string' ? [unverified('the guest', checked)] : []),

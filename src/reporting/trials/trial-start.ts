@@ -90,9 +90,9 @@ export function mergeFindings(
   verdict: TrialVerdict,
 ): readonly GuestFinding[] {
   if (verdict.kind !== 'failed') return direct;
-  const known = direct.filter(({ severity }) => severity === 'error').flatMap(({ text }) => text.split(' '));
-  const isKnown = ({ text }: GuestFinding): boolean =>
-    (text.match(/(?<=')[^' ]+(?=')|\/[^':\s]+/g) ?? []).some((name) => known.includes(name));
+  const known = direct.filter(({ severity }) => severity === 'error').map(({ subject }) => subject);
+  const isKnown = ({ cause = '' }: GuestFinding): boolean =>
+    (cause.match(/(?<=')[^' ]+(?=')|\/[^':\s]+/g) ?? []).some((name) => known.includes(name));
   return [...direct, ...verdict.findings.filter((finding) => !isKnown(finding))];
 }
 

@@ -29,19 +29,32 @@ export function isAway({ lastFailover, view, nodes }: StatusDocument): boolean {
  * `n2 stopped responding at 04:49:04. 5.0 s detection, 3.4 s delay, 0.3 s fence, 0.4 s start. web, db -> n1`. Undefined
  * if there was no failover in the last day.
  */
-export function failoverLine({
-  lastFailover,
-  at,
-}: Pick<StatusDocument, 'lastFailover' | 'at'>): string | undefined {
+export function failoverLine(status: Pick<StatusDocument, 'lastFailover' | 'at'>): string | undefined {
+  const { lastFailover, at } = status;
   if (lastFailover === undefined || at - lastFailover.at >= SHOWN_FOR) return undefined;
-  const parts = [
-    `${lastFailover.node} ${beginning(lastFailover)} at ${clockTime(lastFailover.at, at)}${circumstances(lastFailover)}${rejoined(lastFailover, at)}`,
-    partsOf(lastFailover)
-      .map(({ text }) => text)
-      .join(', '),
-    destinations(lastFailover),
+  const { loss, observed, sentences } = failoverText(lastFailover, at, '->');
+  return oneLine([[loss, ...observed].join('; '), ...sentences].join('. '));
+}
+
+/** `observed` has the clauses that follow `loss`, and `sentences` the durations and the destinations. */
+export function failoverText(
+  failover: FailoverStatus,
+  now: Millis,
+  arrow: string,
+): { readonly loss: string } & Readonly<Record<'observed' | 'sentences', readonly string[]>> {
+  const { node, at, confirmed, asked, deaf, why, fence, back, hostAnswered, foundOff } = failover;
+  const cause = why === undefined || asked || deaf === true ? '' : `: ${why}`;
+  const isOff = foundOff === true && hostAnswered !== true && why === undefined;
+  const clauses = [
+    `${node} ${beginning(failover)} at ${clockTime(at, now)}${cause}${isOff ? ' and was found powered off' : ''}`,
+    ...(isOff ? [] : hostState(failover)),
   ];
-  return oneLine(parts.filter((part) => part !== '').join('. '));
+  if (confirmed === true && fence !== null)
+    clauses.push(`${clauses.pop()}, and an operator confirmed that it was off`);
+  if (back !== undefined) clauses.push(`it rebooted and rejoined at ${clockTime(back, now)}`);
+  const [loss = '', ...observed] = clauses;
+  const durations = partsOf(failover).map(({ text }) => text);
+  return { loss, observed, sentences: [durations.join(', '), destinations(failover, arrow)].filter(Boolean) };
 }
 
 /** How to investigate a recent failover whose node has rejoined. Undefined if an operator requested the fence. */
@@ -63,26 +76,21 @@ function beginning({ asked, notice, deaf, why, confirmed, fence }: FailoverStatu
 }
 
 /** The likely cause, based on the ping and power state of the host at that time. */
-function circumstances(failover: FailoverStatus): string {
-  const { confirmed, asked, deaf, why, fence } = failover;
-  const cause = why === undefined || asked || deaf === true ? '' : `: ${why}`;
-  const confirmation =
-    confirmed === true && fence !== null ? ', and an operator confirmed that it was off' : '';
-  return `${cause}${hostState(failover)}${confirmation}`;
-}
-
-function hostState({ hostAnswered, hostSilent, mute, foundOff, why, deaf }: FailoverStatus): string {
+function hostState({
+  hostAnswered,
+  hostSilent,
+  mute,
+  foundOff,
+  why,
+  deaf,
+}: FailoverStatus): readonly string[] {
   // A ping reply is only relevant if the node was lost because its heartbeats stopped.
-  if (hostAnswered === true && (why !== undefined || deaf === true)) return '';
-  if (hostAnswered === true) return '; its host still replied to ping, so picketd had stalled or exited';
-  if (foundOff === true) return `${why === undefined ? ' and' : '; it'} was found powered off`;
+  if (hostAnswered === true && (why !== undefined || deaf === true)) return [];
+  if (hostAnswered === true) return ['its host still replied to ping, so picketd had stalled or exited'];
+  if (foundOff === true) return ['it was found powered off'];
   if (mute === true)
-    return '; its host and its fence device were both unreachable (power or network failure)';
-  return hostSilent === true ? '; its host did not reply to ping' : '';
-}
-
-function rejoined({ back }: FailoverStatus, now: Millis): string {
-  return back === undefined ? '' : `; it rebooted and rejoined at ${clockTime(back, now)}`;
+    return ['its host and its fence device were both unreachable (power or network failure)'];
+  return hostSilent === true ? ['its host did not reply to ping'] : [];
 }
 
 const PARTS = { notice: 'detection', delay: 'delay', fence: 'fence', start: 'start' } as const;
@@ -113,11 +121,11 @@ function formatTenths(tenths: number): string {
   return `${minutes} min ${((tenths % TENTHS_PER_MINUTE) / 10).toFixed(1)} s`;
 }
 
-function destinations({ services }: FailoverStatus): string {
+function destinations({ services }: FailoverStatus, arrow: string): string {
   return [...Map.groupBy(services, ({ node }) => node)]
     .map(([node, moved]) => {
       const names = moved.map(({ service }) => service.replace(/^service:/, ''));
-      return `${firstOf(names, NAMED)} -> ${node}`;
+      return `${firstOf(names, NAMED)} ${arrow} ${node}`;
     })
     .join('; ');
 }

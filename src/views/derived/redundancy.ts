@@ -2,7 +2,7 @@
 import { type State, state } from '#src/api/state-condition.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
-import { type Advice, advise } from '#src/conditions/advise.ts';
+import { type Advice, advise, joined } from '#src/conditions/advise.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { by } from '#src/conditions/format.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
@@ -43,8 +43,8 @@ export function redundancy(status: StatusDocument): State | undefined {
     )
     .map((node) => ownFault(node, status) ?? remedyFor(node, offline.includes(node)));
   const summary = `${isAlone ? 'no redundancy: ' : ''}${states.join(', ')}`;
-  const { text, steps } = remedies.reduce((all, remedy) => advise`${all}${remedy}`, advise`${summary}`);
-  const facts = { summary, nodes: missing.map(({ name }) => name) };
+  const { text, steps } = joined([advise`${summary}`, ...remedies], '; ');
+  const facts = { summary, fix: joined(remedies, '; ').text, nodes: missing.map(({ name }) => name) };
   return state(isAlone ? 'redundancy.lost' : 'redundancy.reduced', text, facts, steps);
 }
 
@@ -69,17 +69,17 @@ function ownFault(
   // Only the errno code is matched, not the wording. `hostError` always appends the code to its message.
   if (!isOffline || lastFailover.why?.includes('ENOSPC') !== true) return undefined;
   const showStatus = { ...picket('status'), on: name };
-  return advise`; its disk was full, and picketd cannot start until space is freed. For details, run on ${name}: ${showStatus}`;
+  return advise`its disk was full, and picketd cannot start until space is freed. For details, run on ${name}: ${showStatus}`;
 }
 
 /** The remedy for an unavailable node. Empty if its fence, restart, reboot or key problem is reported separately. */
 function remedyFor({ name, standing, peer, reboot, powerOn }: NodeStatus, isOffline: boolean): Advice {
   if (reboot?.failed === null) return advise``;
-  if (!isOffline) return advise`; to end the standby, run: ${picket('online', name)}`;
+  if (!isOffline) return advise`to end the standby, run: ${picket('online', name)}`;
   if (peer === 'up' || peer === 'late') return advise``;
   const isExpected = standing === 'fenced' || standing === 'left' || standing === 'never';
-  const cause = standing === 'left' ? '; picketd was stopped or the host was shut down' : '';
-  return isExpected ? advise`${cause}; ${rejoinAdvice(name, standing === 'fenced', powerOn)}` : advise``;
+  const cause = standing === 'left' ? 'picketd was stopped or the host was shut down; ' : '';
+  return isExpected ? advise`${cause}${rejoinAdvice(name, standing === 'fenced', powerOn)}` : advise``;
 }
 
 /** A view without quorum does not record the loss of a member, so that member's record still dates from its join. */

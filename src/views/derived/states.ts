@@ -34,7 +34,7 @@ export function statesOf(status: StatusDocument): readonly State[] {
 
 /** A released `picket doctor` derives these problems itself. It skips them here only because `reportedBy` is set. */
 export function publishedStates(status: StatusDocument): readonly Condition[] {
-  return statesOf(status).map(({ causes: _, ...one }) => ({ ...one, reportedBy: status.node }));
+  return statesOf(status).map(({ causes: _, fix: __, ...one }) => ({ ...one, reportedBy: status.node }));
 }
 
 /** Whether the wait describes a critical state in more detail. The views then show the wait as critical instead. */

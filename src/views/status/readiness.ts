@@ -14,7 +14,7 @@ import { addsDetail, downFor, isReported, readinessStates } from '#src/views/der
 import { outcomeText, readinessSummary } from '#src/views/readiness-text.ts';
 
 /** The readiness as one line, if it is not a problem. */
-export function readinessNote(status: StatusDocument): string | undefined {
+export function readinessNote(status: StatusDocument, isLabeled = true): string | undefined {
   const { readiness } = status;
   const isFine = readiness?.state === 'ready' || readiness?.state === 'checking';
   if (!isFine) return undefined;
@@ -26,7 +26,7 @@ export function readinessNote(status: StatusDocument): string | undefined {
     untested === undefined
       ? ''
       : `. Self-fencing requires a drill: ${commandLine(picket('drill', untested.name, '--watchdog'))}`;
-  return `${readinessSummary(readiness)}${limit}${drill}`;
+  return `${readinessSummary(readiness, isLabeled)}${limit}${drill}`;
 }
 
 export function isUntested(node: string, { conditions = [] }: StatusDocument): boolean {

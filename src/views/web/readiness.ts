@@ -23,12 +23,14 @@ export function readinessOf(status: StatusDocument): ReadinessView | undefined {
       text: 'No service can fail over until quorum returns',
       nodes: [],
     };
-  const text = [readinessNote(status) ?? readinessSummary(readiness), ...trialLines(status)].join('. ');
+  const text = [
+    readinessNote(status, false) ?? readinessSummary(readiness, false),
+    ...trialLines(status),
+  ].join('. ');
   return {
     tone: STATES[readiness.state].tone,
     title: STATES[readiness.state].text,
-    // The title already has the verdict.
-    text: text.replace(/^Failover ready: (.)/, (_, first: string) => first.toUpperCase()),
+    text,
     nodes: readiness.nodes.map(({ node, state, moves, down, bound, yielding = [], causes }) => {
       const moved = (moves ?? []).filter(({ service }) => !down.includes(service));
       return {

@@ -10,7 +10,7 @@ import { picket } from '#src/conditions/picket.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import { since } from '#src/conditions/times.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { aftermath, failoverLine } from '#src/views/derived/failover.ts';
+import { aftermath, failoverText } from '#src/views/derived/failover.ts';
 import { redundancy, stateSince } from '#src/views/derived/redundancy.ts';
 import { serviceStates } from '#src/views/derived/services.ts';
 import { type Intentions, toleranceOf } from '#src/views/planned-work.ts';
@@ -155,10 +155,10 @@ function imbalance({ rebalance }: StatusDocument): readonly Listed[] {
 /** A completed failover is still listed, because an operator may have been paged for it. */
 function recentFailover(status: StatusDocument): readonly Listed[] {
   const after = aftermath(status);
-  if (after === undefined) return [];
-  const [, title = '', rest] = /^(.*?)(?:[;.] (.*))?$/.exec(failoverLine(status) ?? '') ?? [];
+  if (after === undefined || status.lastFailover === undefined) return [];
+  const { loss: title, observed, sentences } = failoverText(status.lastFailover, status.at, '→');
   const details = [
-    ['Details:', rest?.replaceAll(' -> ', ' → ')],
+    ['Details:', [observed.join('; '), ...sentences].filter(Boolean).join('. ')],
     ['Recovery:', after.text],
   ] as const;
   return [troubleOf('aftermath', { severity: 'INFO', title, details, steps: after.steps })];
@@ -168,13 +168,13 @@ function recentFailover(status: StatusDocument): readonly Listed[] {
 function noRedundancy(status: StatusDocument): readonly Listed[] {
   const state = redundancy(status);
   if (state === undefined || state.steps.length === 0) return [];
-  const { text, summary: title = text, steps, nodes = [] } = state;
+  const { text, summary: title = text, fix, steps, nodes = [] } = state;
   const missing = status.nodes.filter(({ name }) => nodes.includes(name));
   const condition = {
     ...state,
     since: Math.min(...missing.map((node) => node.standby?.since ?? stateSince(node, status))),
   };
-  const details = [['Fix:', text.slice(title.length).replace(/^; /, '')]] as const;
+  const details = [['Fix:', fix]] as const;
   return [{ ...troubleOf('redundancy', { severity: 'WARNING', title, details, steps }), condition }];
 }
 

@@ -80,6 +80,13 @@ test('a DRBD problem becomes a finding, unless the host check also reports it', 
     { code: 'libvirt-guests-enabled', message: 'any wording' },
   ] as const;
   expect(asFindings(problems)).toEqual([
-    { severity: 'error', stops: 'start', text: 'no copy', fix: 'copy it', steps: [] },
+    {
+      code: 'guest.check-failed',
+      severity: 'error',
+      stops: 'start',
+      text: 'no copy',
+      fix: 'copy it',
+      steps: [],
+    },
   ]);
 });

@@ -6,6 +6,7 @@ test('equal host UUIDs take precedence, because they affect every route', async 
   const failureOf = createRouteTest(async (uri) => ({
     uri,
     why: uri === 'cable' ? 'Host key verification failed' : 'both hosts have the libvirt UUID u1',
+    isSameHost: uri === 'lan',
   }));
   expect(await failureOf(['cable', 'lan'])).toMatchObject({ uri: 'lan' });
 });

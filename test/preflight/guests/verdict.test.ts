@@ -55,7 +55,9 @@ function judged(
 
 test('a guest that no libvirt has is judged by its stored definition', () => {
   const hosts = [{ node: 'n2', problem: '', guests: [] }];
-  const findings = [{ severity: 'error', stops: 'start', text: 'a trial start failed', fix: '' }] as const;
+  const findings = [
+    { code: 'guest.check-failed', severity: 'error', stops: 'start', text: 'a trial start failed', fix: '' },
+  ] as const;
   const fits = [{ node: 'n2', problem: '', guests: [{ ...FITS, findings }] }];
   expect(verdictOn('web', 'vm:web', hosts, fits, { stored: WEB })).toMatchObject({
     on: [],
@@ -203,6 +205,7 @@ test.each([
 
 test('the report about a new guest warns about the faults of each host', () => {
   const fault = {
+    code: 'guest.check-failed',
     severity: 'error',
     stops: 'start',
     text: 'libvirt-guests is enabled',
@@ -211,7 +214,9 @@ test('the report about a new guest warns about the faults of each host', () => {
   const { findings } = withHostWarnings(judged({}).report, [
     { node: 'n2', problem: '', guests: [], host: [fault] },
   ]);
-  expect(findings).toEqual([{ ...fault, severity: 'warning', text: 'n2: libvirt-guests is enabled' }]);
+  expect(findings).toEqual([
+    { ...fault, severity: 'warning', node: 'n2', text: 'n2: libvirt-guests is enabled' },
+  ]);
 });
 
 test('CPUs are compared by the features of the guest, and by name if a node runs an older version', () => {
@@ -227,7 +232,13 @@ test('CPUs are compared by the features of the guest, and by name if a node runs
 });
 
 describe('a managed guest', () => {
-  const missing = { severity: 'error', stops: 'start', text: 'no bridge', fix: '' } as const;
+  const missing = {
+    code: 'guest.check-failed',
+    severity: 'error',
+    stops: 'start',
+    text: 'no bridge',
+    fix: '',
+  } as const;
   const onN2 = (fit: Partial<GuestFit>, facts: ClusterFacts = {}) =>
     judged({}, fit, {}, facts).report.nodes[1];
 

@@ -18,6 +18,7 @@ const config = {
   domains: [{ name: 'only2', restricted: true, members: [{ node: 2, priority: 1 }] }],
 } as never as typeof base;
 const ERROR: GuestFinding = {
+  code: 'guest.check-failed',
   severity: 'error',
   stops: 'start',
   text: 'there is no bridge br0',

@@ -255,11 +255,7 @@ function spaceWarnings(
 async function previewAll(cluster: Cluster, jobs: readonly Job[]): Promise<readonly string[]> {
   const found: { readonly name: string; readonly text: string }[] = [];
   for (const job of jobs)
-    for (const text of await preview(cluster, job))
-      found.push({
-        name: job.name,
-        text: text.replace(`Verify that ${job.name} `, 'Verify that the guest '),
-      });
+    for (const text of await preview(cluster, job)) found.push({ name: job.name, text });
   return [...Map.groupBy(found, ({ text }) => text)].map(
     ([text, same]) => `${listed(same.map(({ name }) => name))}: ${text}`,
   );

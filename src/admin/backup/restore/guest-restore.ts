@@ -288,7 +288,7 @@ export async function planGuestRestore(
         ? []
         : [
             present === undefined
-              ? `${foreign}. Verify that ${name} no longer runs there, because its addresses are the same.`
+              ? `${foreign}. Verify that the guest no longer runs there, because its addresses are the same.`
               : `${foreign}. Verify that it has the data that you expect for ${name}.`,
           ]),
       ...(backup.skipped === undefined

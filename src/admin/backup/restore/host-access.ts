@@ -87,6 +87,7 @@ export async function withoutForeignDrives(
   isClone: boolean,
   shared: readonly string[],
   inherited?: Inherited,
+  origin: 'backup' | 'snapshot' = 'backup',
 ): Promise<{ readonly domain: XmlNode; readonly warnings: readonly string[] }> {
   const warnings: string[] = [];
   const replacements = new Map<XmlNode, XmlNode | undefined>();
@@ -102,7 +103,7 @@ export async function withoutForeignDrives(
     if (isReadOnlyFile && source.startsWith('/') && lacking.length === 0 && !(isClone && isSeed)) continue;
     const isRemovable = device === 'cdrom' || device === 'floppy';
     replacements.set(drive, isRemovable ? emptyDrive(drive) : undefined);
-    const cause = lacking.length > 0 ? `does not exist on ${namesOf(lacking)}` : 'is not in the backup';
+    const cause = lacking.length > 0 ? `does not exist on ${namesOf(lacking)}` : `is not in the ${origin}`;
     const name = textAt(domain, 'name');
     if (isSeed)
       warnings.push(

@@ -88,6 +88,7 @@ export function withRetainedDisks(
   previous: XmlNode | undefined,
   disks: readonly PresentDisk[],
   listed: readonly XmlNode[],
+  origin: 'backup' | 'snapshot' = 'backup',
 ): { readonly domain: XmlNode; readonly notes: readonly string[] } {
   let domain = restored;
   function add(device: XmlNode, more: readonly XmlNode[] = []): void {
@@ -117,7 +118,7 @@ export function withRetainedDisks(
     const target = element('target', { ...find(disk.element, 'target')[0]?.attributes, dev });
     const earlier = listed.find((one) => diskOf(one).source === disk.source);
     add(withChild(disk.element, target), find(earlier, 'boot'));
-    return `Disk ${disk.name} is not in the backup, and stays attached as ${dev}${isMoved ? ` instead of ${disk.target}` : ''} with its present data.`;
+    return `Disk ${disk.name} is not in the ${origin}, and stays attached as ${dev}${isMoved ? ` instead of ${disk.target}` : ''} with its present data.`;
   });
   return { domain, notes };
 }

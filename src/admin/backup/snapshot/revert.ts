@@ -198,12 +198,15 @@ async function newSwitch(
     targets,
     false,
     [],
+    undefined,
+    'snapshot',
   );
   const { domain, notes } = withRetainedDisks(
     drives.domain,
     previous,
     retained,
     others.map(({ element }) => element),
+    'snapshot',
   );
   const sizes = own.map(({ target, source }) => ({
     target,
@@ -231,7 +234,8 @@ async function newSwitch(
         .map(
           (disk) => `Disk ${disk.name} is replaced, but may not be the disk that the snapshot has copied.`,
         ),
-      ...[...notes, ...drives.warnings].map((text) => text.replace('in the backup', 'in the snapshot')),
+      ...notes,
+      ...drives.warnings,
       ...consoles.warnings,
     ],
   };

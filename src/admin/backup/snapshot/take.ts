@@ -155,7 +155,7 @@ export async function planSnapshot(
   ];
   return {
     steps,
-    warnings: preview.warnings.map((text) => text.replace('in the backup', 'in the snapshot')),
+    warnings: preview.warnings,
     result: () => ({
       ok: true,
       message: [

@@ -31,7 +31,7 @@ export function omittedDisks(saved: readonly Drive[], ...definitions: readonly s
   const warnings = definitions
     .flatMap((definition) => drivesOf(definition))
     .filter((drive) => isDisk(drive) && !saved.some(({ target }) => target === drive.target))
-    .map((drive) => `disk ${drive.target} is not in the backup, because ${causeOfOmission(drive)}`);
+    .map((drive) => `disk ${drive.target} is not saved, because ${causeOfOmission(drive)}`);
   return [...new Set(warnings)];
 }
 

@@ -72,14 +72,18 @@ function refuseIndividualOptions(options: GuestAddOptions): void {
 
 function show({ results, hosts = [], skipped = [] }: SeveralGuestsResult, autostart: boolean): void {
   // A warning about a host is the same for every guest, so it is printed once.
-  const shown = new Set<string>();
+  let areHostsShown = false;
   const off: string[] = [];
   for (const { name, result } of results) {
     const { ok, report, diff } = result;
     if (!ok || report === null) continue;
-    showFindings({ report: { ...report, findings: report.findings.filter(({ text }) => !shown.has(text)) } });
-    for (const { text } of report.findings)
-      if (report.nodes.some(({ node }) => text.startsWith(`${node}: `))) shown.add(text);
+    showFindings({
+      report: {
+        ...report,
+        findings: report.findings.filter(({ node }) => node === undefined || !areHostsShown),
+      },
+    });
+    areHostsShown = true;
     for (const line of diff)
       if (line.startsWith('+') && !line.includes('config_version=')) print(`  ${oneLine(line)}`);
     if (report.on.every(({ state }) => state === 'off')) off.push(name);
