@@ -9,6 +9,8 @@ import { Node } from '#src/cluster/node.ts';
 import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import { createDrbd } from '#src/drbd/drbd-tools.ts';
+import { createDrbdModel } from '#src/drbd/model.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
@@ -125,6 +127,7 @@ export async function startNode(self: NodeConfig, root: string): Promise<{ node:
     measureMemory: () => ({ capacityMiB: GUESTS_PER_HOST * GUEST_MIB, needs }),
     guestNetworks: { known: () => [], current: async () => [] },
     events,
+    drbd: createDrbdModel({ clock, commands, files }, createDrbd(commands), log),
     runDirectory: directory,
     log,
     ports: {

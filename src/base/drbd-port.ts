@@ -1,9 +1,10 @@
 /** The port to DRBD, exported through ports.ts. */
+import type { Cancel } from './port-types.ts';
 
 /** DRBD on this host. No call rejects, and all except the promotions return within seconds, even if the kernel hangs. */
 export interface Drbd {
-  /** Returns all resources in the kernel, or why they cannot be listed (DRBD is missing or does not respond). */
-  query(): Promise<readonly DrbdResource[] | DrbdProblem>;
+  /** Runs `drbdsetup status`. In the daemon, only DrbdModel calls this. */
+  query(): Promise<DrbdStatus>;
   /** Resumes I/O that is suspended for fencing. Resolves with the failure, if any. */
   resumeIo(resource: string): Promise<DrbdFailure | undefined>;
   /** Makes this node Primary. Without its peer, DRBD first calls the fence-peer handler, which can take minutes. */
@@ -22,6 +23,46 @@ export interface Drbd {
   demote(resource: string): Promise<DrbdFailure | undefined>;
   /** The resource's host names in DRBD's configuration, including diskless hosts. Empty if they cannot be determined. */
   hosts(resource: string): Promise<readonly string[]>;
+}
+
+/** All resources in the kernel, or why they cannot be listed (DRBD is missing or does not respond). */
+export type DrbdStatus = readonly DrbdResource[] | DrbdProblem;
+/** Undefined if the resource is not up. */
+export type DrbdState = DrbdResource | DrbdProblem | undefined;
+
+/** What the daemon knows about DRBD on this host. No state predates a known change, and concurrent callers share a reading. */
+export interface DrbdModel extends Omit<Drbd, 'query'> {
+  /** The state for an observer. While events arrive, an idle resource needs no command. */
+  current(name: string): Promise<DrbdState>;
+  /** The state for a repeated decision. It is less than a second old, because a hung disk delays DRBD's events. */
+  recent(name: string): Promise<DrbdState>;
+  /** These two return a reading that began after the request. */
+  fresh(name: string): Promise<DrbdState>;
+  freshStatus(): Promise<DrbdStatus>;
+  /**
+   * Like `freshStatus`, for a host with a hung disk. In DRBD 8.4, a command that waits for the disk blocks all other
+   * commands. The result then has only the named resources, provided that all of them wait for their disks.
+   */
+  freshOrClosing(names: readonly string[]): Promise<DrbdStatus>;
+  /** Whether the last reading timed out. */
+  isBlocked(): boolean;
+  /** Must be called after a command or a call of a handler, because DRBD's event can arrive later. */
+  invalidate(name: string): void;
+  /** Discards all states, and notifies the listeners. */
+  refresh(): void;
+  /** Undefined without a resync. */
+  pace(name: string): ResyncPace | undefined;
+  /** How often the local copy may have become Outdated or Consistent. A stalled daemon sees only the events of such a state. */
+  timesStale(name: string): number;
+  /** `changed` is called after each change, and when some may have been missed. Events are followed while there is a listener. */
+  listen(name: string, changed: () => void): Cancel;
+}
+
+export interface ResyncPace {
+  /** Estimated minutes remaining at the average rate; undefined if unknown. */
+  readonly minutes: number | undefined;
+  /** Seconds since the resync last made progress. */
+  readonly standsStill: number;
 }
 
 /** Why a DRBD command failed. Callers decide by the fields, and only display `reason`. */

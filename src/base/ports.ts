@@ -6,14 +6,7 @@
  */
 import type { Blocked, Cancel, Clock, Files, Log, Millis } from './port-types.ts';
 
-export type {
-  Drbd,
-  DrbdConnection,
-  DrbdFailure,
-  DrbdProblem,
-  DrbdResource,
-  DrbdResync,
-} from './drbd-port.ts';
+export type * from './drbd-port.ts';
 export { HostError } from './errors.ts';
 export type {
   CertificateTrust,

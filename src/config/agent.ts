@@ -2,8 +2,8 @@
  * The agent interface. An agent starts, stops and monitors one resource type, using only host ports and the resource's
  * attributes. Most types are tables in mapped/; `registry.ts` lists all of them.
  */
-import type { Clock, Commands, Files, Log, Millis, ProcessId } from '#src/base/ports.ts';
-import type { COPY_FAULTS } from '#src/conditions/kinds.ts';
+import type { Clock, Commands, DrbdModel, Files, Log, Millis, ProcessId } from '#src/base/ports.ts';
+import type { Fault } from '#src/conditions/fault.ts';
 import type { DiskUse } from '#src/libvirt/disk-uses.ts';
 import type { LockKind } from '#src/libvirt/image-locks.ts';
 
@@ -87,36 +87,41 @@ export interface Prerequisites {
   /** Restores the prerequisites without starting the resource. Called at daemon startup and after a suspected fault. */
   restore(operation: Operation): Promise<OperationResult>;
   /** Checks the prerequisites without changing them. Must be cheap, because it is called every few seconds. */
-  check(operation: Operation): Promise<Unready>;
+  check(operation: Operation): Promise<PrerequisiteState>;
   /** Undoes `restore`. Called only while the resource is stopped here. */
   takeDown(operation: Operation): Promise<OperationResult>;
-  /** Discards the state that `check` has cached, and reports a change. */
-  refresh?(): void;
 }
 
-/** One-line reasons why the state of the prerequisites blocks an action on this node. */
-export interface Unready {
-  /** Prevents a stopped service from starting here. */
-  readonly start?: string;
-  /** Prevents a running service from moving here. */
-  readonly move?: string;
-  /** Prevents this node from leaving, because other nodes need data that only it has. */
-  readonly leave?: string;
+/** What prevents an action on this node. It is worded only for the ledger or a message. */
+export interface PrerequisiteFault extends Pick<Fault, 'code' | 'stops' | 'cause'> {
+  /** `unknown`: the check has failed. `client`: the node is configured without a disk. `disconnected` also stops a leave. */
+  readonly code:
+    | 'unknown'
+    | 'down'
+    | 'client'
+    | 'diskless'
+    | 'consistent'
+    | 'stale'
+    | 'disconnected'
+    | 'only-copy';
+  readonly stops: 'start' | 'move' | 'leave';
+  /** DRBD's state of the local disk. */
+  readonly disk?: string | undefined;
+  readonly resync?: { readonly percent: number | undefined } | undefined;
+}
+
+export interface PrerequisiteState {
+  readonly fault?: PrerequisiteFault | undefined;
   /** An operator must fix the problem, because repeated calls to `restore` could do harm. */
   readonly needsOperator?: boolean;
   /** Both nodes of a migration still use the resource, so `restore` must wait. */
-  readonly handover?: true;
+  readonly handover?: boolean;
   /** None of the prerequisites is up on this node. */
   readonly down?: boolean;
   /** The state of a replicated disk; absent for other types, and while the disk is not attached. */
-  readonly replica?: ReplicaState;
-  /** The fault of a replicated disk that is the reason for `move`. */
-  readonly copy?: {
-    readonly resource: string;
-    readonly fault: (typeof COPY_FAULTS)[number];
-    /** The disk is in use on the host, and needs no repair. */
-    readonly isHeld?: true;
-  };
+  readonly replica?: ReplicaState | undefined;
+  /** The kind of repair that a replicated disk needs. */
+  readonly copy?: 'diskless' | 'disconnected' | 'resyncing' | undefined;
 }
 
 /** This node's copy of a replicated disk. */
@@ -270,7 +275,13 @@ export interface Operation {
   readonly clusterName: string;
   /** Directory for files that must not survive a reboot (PID files, agent state), such as /run/picket. */
   readonly runDirectory: string;
-  readonly ports: { readonly clock: Clock; readonly commands: Commands; readonly files: Files };
+  /** Only a daemon has a model of DRBD. */
+  readonly ports: {
+    readonly clock: Clock;
+    readonly commands: Commands;
+    readonly files: Files;
+    readonly drbd?: DrbdModel;
+  };
   readonly log: Log;
   /** Deadline of the whole operation from now. */
   readonly timeout: Millis;

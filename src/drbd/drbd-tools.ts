@@ -9,11 +9,11 @@ import type {
   Millis,
 } from '#src/base/ports.ts';
 import { abridged, oneLine } from '#src/base/safe-text.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { DISK_BUSY, describeHolders } from './holders.ts';
-import { parseStatusText, STATUS_ARGS } from './status-text.ts';
+import { parseMinors, parseStatusText, STATUS_ARGS } from './status-text.ts';
 
-const USUAL_PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
 /** `drbdsetup` reads from kernel memory, so a slower response means that the kernel is stuck. */
 const QUERY_LIMIT: Millis = 5_000;
 const ACT_LIMIT: Millis = 15_000;
@@ -54,6 +54,7 @@ export function createDrbd(
   cancel?: AbortSignal,
 ): DrbdTools {
   const env = { PATH: path, LC_ALL: 'C' };
+  let listedMinors = parseMinors('');
 
   async function act(
     args: readonly string[],
@@ -96,6 +97,7 @@ export function createDrbd(
       if (outcome.kind !== 'exited' || outcome.code !== 0) return { problem: whyNot(command, outcome) };
       const resources = parseStatusText(outcome.stdout);
       if (resources === undefined) return { problem: `cannot parse the output of ${commandLine(command)}` };
+      listedMinors = parseMinors(outcome.stdout);
       return Promise.all(resources.map(withClients));
     },
     resumeIo: (resource) => act(['resume-io', resource]),
@@ -110,7 +112,8 @@ export function createDrbd(
     forcePromote: (resource, timeout) => act(['primary', '--force', resource], timeout),
     // The drbdadm of DRBD 9 passes wrong arguments to drbdsetup.
     async outdate(resource) {
-      const all = await minors(resource);
+      // The caller has just read the status, which saves a program per resource while the peer is suspended.
+      const all = listedMinors.get(resource) ?? (await minors(resource));
       const failures = await Promise.all(all.map((minor) => act(['outdate', minor], ACT_LIMIT, 'drbdsetup')));
       return all.length === 0 ? { reason: `drbdadm sh-minor ${resource} failed` } : failures.find(Boolean);
     },

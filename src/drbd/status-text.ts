@@ -71,6 +71,17 @@ export function parseStatusText(text: string): readonly DrbdResource[] | undefin
   }));
 }
 
+/** The minor numbers of each resource. A resource is omitted unless the output has one for every volume. */
+export function parseMinors(text: string): ReadonlyMap<string, readonly string[]> {
+  const blocks = text.split(/^(?=\S)/m).flatMap((block) => {
+    const minors = [...block.matchAll(/ minor:(\d+)\s/g)].map(([, minor = '']) => minor);
+    return minors.length === block.match(/ disk:/g)?.length
+      ? [[block.split(/\s/, 1).join(), minors] as const]
+      : [];
+  });
+  return new Map(blocks);
+}
+
 /** Returns one line for each resource, connection and volume. A peer's only volume may share the line of its connection. */
 function unbroken(text: string): readonly string[] {
   const joined = text.replaceAll(/^#.*/gm, '').replaceAll(/\n +(?=[\w-]+:)(?!volume:|disk:)/g, ' ');

@@ -47,8 +47,3 @@ export function parseVerifyLog(lines: readonly string[], minor: number): VerifyL
     skipped: Number(/done but (\d+) \w+ blocks skipped/.exec(log)?.[1] ?? 0),
   };
 }
-
-/** `status` is /proc/drbd for DRBD 8.4, and the output of `drbdsetup status` for DRBD 9. */
-export function isVerifying(status: string): boolean {
-  return /:Verify[ST]\b/.test(status);
-}

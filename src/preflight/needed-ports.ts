@@ -4,7 +4,7 @@ import { routesTo } from '#src/agents/vm/migrate-command.ts';
 import { hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
 import type { NeededPort } from '#src/api/types/host-facts.ts';
 import { canonicalIp } from '#src/base/address.ts';
-import type { Drbd } from '#src/base/ports.ts';
+import type { DrbdStatus } from '#src/base/ports.ts';
 import { MIGRATION_PORTS } from '#src/conditions/blocked-ports.ts';
 import { isLoopback } from '#src/config/addresses/conflicts.ts';
 import { migrationAddresses } from '#src/config/addresses/migration.ts';
@@ -12,14 +12,15 @@ import type { AgentRegistry } from '#src/config/agent.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import { nodesMeant, parseDefinitions, valuesOf } from '#src/drbd/definitions.ts';
+import { nodesMeant, valuesOf } from '#src/drbd/definitions.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { migrantOf, migratable } from '#src/resources/migratable.ts';
-import { type AskPorts, ask, askAsRoot } from './ask-host.ts';
+import { type AskPorts, ask } from './ask-host.ts';
+import { definitionsHere } from './drbd/definitions-here.ts';
 import { lockspaceUses } from './lockspaces/use.ts';
 
 interface Input extends AskPorts {
-  readonly drbd: Pick<Drbd, 'query'>;
+  readonly drbdStatus: () => Promise<DrbdStatus>;
   readonly agents: AgentRegistry;
   readonly config: ClusterConfig;
   readonly self: NodeConfig;
@@ -45,16 +46,13 @@ async function drbdPorts(input: Input): Promise<readonly NeededPort[]> {
   const used = config.services.flatMap(startOrder).filter(({ type }) => type === 'drbd');
   const names = new Set(used.map(({ name, attributes }) => attributes['resource'] ?? name));
   if (names.size === 0) return [];
-  const [xml = '', resources] = await Promise.all([
-    askAsRoot(input, 'drbdadm', ['dump-xml']),
-    input.drbd.query(),
-  ]);
+  const [{ definitions = [] }, resources] = await Promise.all([definitionsHere(input), input.drbdStatus()]);
   const nodes = config.nodes.map(({ name, addresses }) => ({
     name,
     ips: addresses.map(({ ip }) => ip),
     runs: true,
   }));
-  return (parseDefinitions(xml) ?? []).flatMap((definition): readonly NeededPort[] => {
+  return definitions.flatMap((definition): readonly NeededPort[] => {
     const { name, hosts } = definition;
     const copies = hosts.map((host) => ({ ...host, node: nodesMeant(host, nodes)[0]?.name }));
     const own = copies.find(({ node }) => node === self.name);

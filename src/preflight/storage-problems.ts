@@ -5,7 +5,7 @@ import { type Finding, finding } from '#src/conditions/findings.ts';
 import { bytes } from '#src/conditions/format.ts';
 import type { HostFaultCode } from '#src/conditions/host-faults.ts';
 import { run, type Step, whenRepaired } from '#src/conditions/step.ts';
-import { listFaults, unready } from '#src/drbd/condition.ts';
+import { listFaults, obstacleOf } from '#src/drbd/condition.ts';
 
 /** The resources in `spare` are not in use, so their problems are only warnings. */
 export function drbdProblems(
@@ -22,8 +22,7 @@ export function drbdProblems(
 
 /** Whether a service could move to and from this copy. A diskless node has no copy. */
 export function isInSync(resource: DrbdResource): boolean {
-  const { move, leave } = unready(resource, '');
-  return resource.isClient === true || (move ?? leave) === undefined;
+  return resource.isClient === true || obstacleOf(resource) === undefined;
 }
 
 function resourceProblems(node: string, resource: DrbdResource, isSpare: boolean): readonly Finding[] {

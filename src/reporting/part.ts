@@ -2,7 +2,7 @@
 import type { HostFacts, NeededPort } from '#src/api/types/host-facts.ts';
 import type { GatherReport } from '#src/api/types/report.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import type { Drbd, Host, Log, Taps, Webhooks } from '#src/base/ports.ts';
+import type { Host, Log, Taps, Webhooks } from '#src/base/ports.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { HostCheck } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -34,14 +34,16 @@ export interface ReportingHost {
   readonly guestType?: string;
   /** `provenPath` is the file that records which paths through the guests' networks have worked. */
   readonly networkProbes?: { readonly taps: Taps; readonly provenPath: string };
-  readonly drbd?: Drbd;
   /** Inspects this host for `picket doctor`. Never rejects or hangs. */
   readonly inspectHost?: (services: readonly ServiceConfig[]) => Promise<HostFacts>;
   readonly checkHost?: HostCheck;
   /** Finds what this host lacks in order to start the services. Never rejects or hangs. */
   readonly checkRequirements?: (config: ClusterConfig, extra: ExtraChecks) => Promise<RequirementsResult>;
   /** Lists the TCP ports that the resources need on this host. Never rejects. */
-  readonly neededPorts?: (config: ClusterConfig) => Promise<readonly NeededPort[]>;
+  readonly neededPorts?: (
+    config: ClusterConfig,
+    drbd: Actions['drbdStatus'],
+  ) => Promise<readonly NeededPort[]>;
   readonly gatherReport?: GatherReport;
   readonly rereadKeys?: () => Promise<ClusterKeys | KeyProblem>;
 }

@@ -32,6 +32,7 @@ import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { secretsAmong } from '#src/config/secrets/redactor.ts';
 import { createDrbd } from '#src/drbd/drbd-tools.ts';
+import { createDrbdModel } from '#src/drbd/model.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { createDurableDirectory } from '#src/membership/durable-directory.ts';
 import { nextIncarnation } from '#src/membership/incarnation.ts';
@@ -161,6 +162,7 @@ export async function runDaemon(
   });
   events.onEvent(parts.onEvent);
   const { agents = simulatedAgents } = parts;
+  const { drbd, ...inspected } = parts.inspectedOf?.(self.id) ?? {};
   const node = new SimulatedNode({
     version: VERSION,
     self,
@@ -189,7 +191,7 @@ export async function runDaemon(
     inSyncPath: `${STATE}/drbd.json`,
     alertsPath: `${STATE}/alerts.json`,
     watchdogTestPath: WATCHDOG_TEST,
-    ...(parts.programs.has('drbdsetup') && { drbd: createDrbd(commands) }),
+    drbd: createDrbdModel({ clock, commands, files }, { ...createDrbd(commands), ...drbd }, log),
     ports: {
       clock,
       random: dice.fork(),
@@ -216,7 +218,7 @@ export async function runDaemon(
     canPowerOff: true,
     hasHostChecks: parts.hostCheckOf !== undefined,
     ...(parts.hostCheckOf && { checkHost: parts.hostCheckOf(self.id) }),
-    ...parts.inspectedOf?.(self.id),
+    ...inspected,
     checkRequirements: simulatedRequirements(self.id, parts.isUnitMissing),
     configuration,
   });

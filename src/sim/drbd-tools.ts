@@ -223,7 +223,7 @@ function statusText(world: DrbdWorld, device: Device, node: number): readonly st
   const mine = world.side(device, node);
   const peer = world.side(device, 3 - node);
   if (!mine.up) return [];
-  const head = `${device.name} role:${mine.role} suspended:${mine.frozen ? 'fencing' : 'no'}\n  volume:0 disk:${diskOf(mine)}\n`;
+  const head = `${device.name} role:${mine.role} suspended:${mine.frozen ? 'fencing' : 'no'}\n  volume:0 minor:${world.devices.indexOf(device)} disk:${diskOf(mine)}\n`;
   const withPeer = (connection: string, role: string, volume: string): readonly string[] => [
     `${head}  peer connection:${connection} role:${role}\n    volume:0 replication:${volume}\n`,
   ];

@@ -1,12 +1,15 @@
 /** A node whose reporting parts run in the same thread, on the simulated clock. */
 import type { StatusDocument } from '#src/api/types/status.ts';
+import type { Drbd } from '#src/base/ports.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { Node } from '#src/cluster/node.ts';
 import { type Core, PART_NAMES, type PartName } from '#src/cluster/reporter/contract.ts';
 import type { ReportingHost } from '#src/reporting/part.ts';
 import { createRunner, type Run, type Runner } from '#src/reporting/runner.ts';
 
-export type InspectedHost = Pick<ReportingHost, 'inspectHost' | 'drbd' | 'rereadKeys'>;
+export type InspectedHost = Pick<ReportingHost, 'inspectHost' | 'rereadKeys'> & {
+  readonly drbd?: Partial<Drbd>;
+};
 
 export const INJECTED = 'injected fault';
 

@@ -185,7 +185,7 @@ export const DISKS: readonly Sabotage[] = [
       {
         file: 'resources/node/prerequisites.ts',
         find: 'else if (prerequisite.due && clock.now() >= prerequisite.tryAt) await restore(prerequisite);',
-        replace: 'else if (prerequisite.due && prerequisite.unready === UNKNOWN) await restore(prerequisite);',
+        replace: 'else if (prerequisite.due && prerequisite.state === undefined) await restore(prerequisite);',
       },
     ],
     seeds: 40,

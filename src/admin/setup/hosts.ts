@@ -2,6 +2,7 @@
 
 import { HostError, type Millis, type Shell } from '#src/base/ports.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import { parseDefinitions } from '#src/drbd/definitions.ts';
 import { type CopyHolders, copyHolders } from '#src/preflight/drbd/stranded-copies.ts';
 import { type HostInventory, PATH_LINE, readInventory } from './inventory.ts';
 import type { WitnessFacts } from './witness-host.ts';
@@ -96,5 +97,5 @@ export async function withShells<P extends { readonly open: OpenShell }, T>(
 
 export async function holdersOn(shell: Shell, config: ClusterConfig): Promise<readonly CopyHolders[]> {
   const { stdout } = await shell.run(`${PATH_LINE}timeout 30 drbdadm dump-xml 2>/dev/null`, 60_000);
-  return copyHolders(stdout, config);
+  return copyHolders(parseDefinitions(stdout), config);
 }

@@ -3,7 +3,7 @@
  * it. The device stays up and keeps replicating on every node that may run the service.
  */
 import { formatDuration } from '#src/base/duration.ts';
-import { pause } from '#src/base/ports.ts';
+import { type DrbdState, waitAtMost } from '#src/base/ports.ts';
 import { loadModule } from '#src/conditions/kernel-modules.ts';
 import type {
   Agent,
@@ -11,14 +11,13 @@ import type {
   MonitorResult,
   Operation,
   OperationResult,
-  Unready,
+  PrerequisiteState,
 } from '#src/config/agent.ts';
-import { copyFault, faultOf, replicaState, unready } from '#src/drbd/condition.ts';
+import { copyFault, obstacleOf, replicaState } from '#src/drbd/condition.ts';
 import { createHistoryCheck } from '#src/drbd/kernel-log.ts';
-import { createDrbdWatch, type DrbdWatch } from '#src/drbd/watch.ts';
-import { agentEnvironment } from '../environment.ts';
+import { faultOf } from '#src/drbd/wording.ts';
 import { attribute, wrong } from '../mapped/attribute-kinds.ts';
-import { demote, isShared, promote, resourceOf, share, takeDown, toolsFor } from './role.ts';
+import { demote, isShared, modelFor, promote, resourceOf, share, takeDown, toolsFor } from './role.ts';
 
 const TIMING: AgentTiming = {
   // DRBD waits up to 60 s for the fence-peer handler and cannot be interrupted.
@@ -36,64 +35,47 @@ const ATTRIBUTES: Agent['attributes'] = [
 
 type Change = (operation: Operation) => Promise<OperationResult>;
 
-/** All resources share one DRBD event listener. */
+/** DRBD's event can arrive after the command has returned, and the next probe must not see the previous state. */
+function invalidating(change: Change): Change {
+  return (operation) =>
+    change(operation).finally(() => modelFor(operation).invalidate(resourceOf(operation)));
+}
+
+async function monitor(operation: Operation): Promise<MonitorResult> {
+  const { ports, timeout } = operation;
+  const [model, name] = [modelFor(operation), resourceOf(operation)];
+  // A configured monitor timeout would stop everything that uses the device.
+  const [found]: readonly DrbdState[] = (await waitAtMost(
+    ports.clock,
+    timeout,
+    Promise.all([model.current(name)]),
+  )) ?? [{ problem: `DRBD did not respond within ${formatDuration(timeout)}` }];
+  if (found !== undefined && 'problem' in found) {
+    // A busy host is no reason to stop what runs on the device.
+    const status = operation.probe === true ? 'unknown' : 'degraded';
+    return { status, reason: found.problem, notInstalled: found.missing === true };
+  }
+  if (found?.role !== 'Primary') return { status: 'not-running', reason: '' };
+  const fault = faultOf(found, model.pace(name));
+  return fault === undefined
+    ? { status: 'running', reason: '' }
+    : { status: 'degraded', ...fault, reason: `DRBD ${name}: ${fault.reason}` };
+}
+
 export function createDrbdAgent(): Agent {
-  let watch: DrbdWatch | undefined;
   const isUnproven = createHistoryCheck();
   /** The reason for each resource whose backing disk was held during its last restore. */
   const held = new Map<string, string>();
   /** The cause and the remedy, if the last restore could not load the kernel module. */
   let noModule: string | undefined;
-  /** Whether the last query of a readiness check timed out. */
-  let isBlocked = false;
-
-  /** Returns the shared watch. Its commands cannot be canceled, so starts and stops run their own commands. */
-  function watching(operation: Operation): DrbdWatch {
-    const { PATH = '', LC_ALL = '' } = agentEnvironment(operation);
-    const { ports, log } = operation;
-    watch ??= createDrbdWatch(ports, toolsFor({ ...operation, cancel: NEVER }), { PATH, LC_ALL }, log);
-    return watch;
-  }
-
-  /** DRBD's event can arrive after the command has returned, and the next probe must not see the previous state. */
-  function invalidating(change: Change): Change {
-    return (operation) => change(operation).finally(() => watch?.invalidate(resourceOf(operation)));
-  }
-
-  /** Returns a problem instead of timing out, because a configured monitor timeout would stop everything that uses the device. */
-  async function queryWithTimeout(operation: Operation): ReturnType<DrbdWatch['query']> {
-    const { ports, timeout } = operation;
-    const done = new AbortController();
-    const problem = `DRBD did not respond within ${formatDuration(timeout)}`;
-    const late = pause(ports.clock, timeout, done.signal).then(() => ({ problem }));
-    const found = await Promise.race([watching(operation).query(resourceOf(operation)), late]);
-    done.abort();
-    return found;
-  }
-
-  async function monitor(operation: Operation): Promise<MonitorResult> {
-    const name = resourceOf(operation);
-    const found = await queryWithTimeout(operation);
-    if (found !== undefined && 'problem' in found) {
-      // A busy host is no reason to stop what runs on the device.
-      const status = operation.probe === true ? 'unknown' : 'degraded';
-      return { status, reason: found.problem, notInstalled: found.missing === true };
-    }
-    if (found?.role !== 'Primary') return { status: 'not-running', reason: '' };
-    const fault = faultOf(found, watching(operation).pace(name));
-    return fault === undefined
-      ? { status: 'running', reason: '' }
-      : { status: 'degraded', ...fault, reason: `DRBD ${name}: ${fault.reason}` };
-  }
 
   async function restore(operation: Operation): Promise<OperationResult> {
-    const name = resourceOf(operation);
-    const tools = toolsFor(operation);
+    const [model, name] = [modelFor(operation), resourceOf(operation)];
     // Each further attempt would leave a process behind that cannot be killed.
-    const state = isBlocked ? await watching(operation).query(name) : undefined;
+    const state = model.isBlocked() ? await model.fresh(name) : undefined;
     if (state !== undefined && 'silent' in state)
       return { ok: false, reason: state.problem, timedOut: false };
-    const failure = await tools.adjust(name);
+    const failure = await toolsFor(operation).adjust(name);
     if (failure?.disk === 'held') held.set(name, failure.reason);
     else held.delete(name);
     noModule = failure?.noModule && `${failure.reason}; ${loadModule('drbd', operation.nodeName).text}`;
@@ -103,33 +85,29 @@ export function createDrbdAgent(): Agent {
       : { ok: false, reason: noModule ?? failure.reason, timedOut: false };
   }
 
-  async function checkReadiness(operation: Operation): Promise<Unready> {
-    const name = resourceOf(operation);
-    const found = await watching(operation).query(name);
-    isBlocked = found !== undefined && 'silent' in found;
-    if (found !== undefined && !('problem' in found)) {
-      let replica = replicaState(found);
-      if (replica && (await isUnproven(found, watching(operation).timesStale(name), toolsFor(operation))))
-        replica = { ...replica, unproven: true };
-      const copy = copyFault(found);
-      const holder = copy?.fault === 'diskless' ? held.get(name) : undefined;
-      const areBothPrimary =
-        found.role === 'Primary' && found.connections.some(({ peerRole }) => peerRole === 'Primary');
+  async function check(operation: Operation): Promise<PrerequisiteState> {
+    const [model, name] = [modelFor(operation), resourceOf(operation)];
+    const found = await model.current(name);
+    if (found === undefined)
+      return { fault: { code: 'down', stops: 'start', cause: noModule ?? held.get(name) }, down: true };
+    if ('problem' in found)
       return {
-        ...unready(found, operation.nodeName),
-        ...(replica && { replica }),
-        ...(copy && { copy }),
-        ...(copy && holder && { start: holder, move: holder, copy: { ...copy, isHeld: true } }),
-        ...(areBothPrimary && !isShared(operation) && { handover: true }),
+        fault: { code: 'unknown', stops: 'start', cause: found.problem },
+        down: found.missing === true,
       };
-    }
-    const why =
-      found === undefined
-        ? (noModule ??
-          held.get(name) ??
-          `DRBD ${name} is down on ${operation.nodeName}; if it stays down, run drbdadm adjust ${name} there to see why`)
-        : found.problem;
-    return { start: why, move: why, down: found === undefined || found.missing === true };
+    let replica = replicaState(found);
+    if (replica && (await isUnproven(found, model.timesStale(name), toolsFor(operation))))
+      replica = { ...replica, unproven: true };
+    const fault = obstacleOf(found);
+    const areBothPrimary =
+      found.role === 'Primary' && found.connections.some(({ peerRole }) => peerRole === 'Primary');
+    return {
+      fault: fault?.code === 'diskless' ? { ...fault, cause: held.get(name) } : fault,
+      replica,
+      copy: copyFault(found),
+      needsOperator: fault?.code === 'diskless' || fault?.code === 'client',
+      handover: areBothPrimary && !isShared(operation),
+    };
   }
 
   return {
@@ -148,18 +126,11 @@ export function createDrbdAgent(): Agent {
             ),
           ],
     timing: TIMING,
-    start: invalidating((operation) => promote(operation, watch?.query)),
+    start: invalidating(promote),
     stop: invalidating(demote),
     monitor,
-    watch: (operation, changed) => watching(operation).listen(resourceOf(operation), changed),
+    watch: (operation, changed) => modelFor(operation).listen(resourceOf(operation), changed),
     share: invalidating(share),
-    prerequisites: {
-      restore: invalidating(restore),
-      check: checkReadiness,
-      takeDown: invalidating(takeDown),
-      refresh: () => watch?.refresh(),
-    },
+    prerequisites: { restore: invalidating(restore), check, takeDown: invalidating(takeDown) },
   };
 }
-
-const NEVER = new AbortController().signal;

@@ -6,18 +6,18 @@
  */
 import {
   type DrbdFailure,
-  type DrbdProblem,
+  type DrbdModel,
   type DrbdResource,
   type Millis,
   pause,
   readTextOrEmpty,
 } from '#src/base/ports.ts';
 import type { Operation, OperationResult } from '#src/config/agent.ts';
-import { mayPromote } from '#src/drbd/condition.ts';
+import { isUp, mayPromote } from '#src/drbd/condition.ts';
 import { createDrbd, type DrbdTools } from '#src/drbd/drbd-tools.ts';
-import type { DrbdWatch } from '#src/drbd/watch.ts';
+import { createDrbdModel } from '#src/drbd/model.ts';
+import { whyUnready } from '#src/drbd/wording.ts';
 import { durationOf } from '../attributes.ts';
-import { agentEnvironment } from '../environment.ts';
 import { isOn } from '../mapped/attribute-kinds.ts';
 
 /** How long a start waits for a transient condition. DRBD may detect a dead peer later than the cluster does. */
@@ -55,12 +55,20 @@ export function isShared({ resource }: Operation): boolean {
   return isOn(resource.attributes['shared'], false);
 }
 
-export function toolsFor(operation: Operation): DrbdTools {
-  return createDrbd(operation.ports.commands, agentEnvironment(operation)['PATH'], operation.cancel);
+export function toolsFor({ ports, cancel }: Operation): DrbdTools {
+  return createDrbd(ports.commands, undefined, cancel);
 }
 
-/** `query` returns the cached state, so that concurrent starts do not each run drbdsetup. */
-export async function promote(operation: Operation, query?: DrbdWatch['query']): Promise<OperationResult> {
+/** Without a daemon, as in `picket test`, each call reads the state again. */
+export function modelFor({ ports, log }: Operation): DrbdModel {
+  return ports.drbd ?? createDrbdModel(ports, createDrbd(ports.commands), log);
+}
+
+/** A start uses the current state, so that concurrent starts do not each run drbdsetup. */
+export async function promote(
+  operation: Operation,
+  reading: 'current' | 'fresh' = 'current',
+): Promise<OperationResult> {
   const name = resourceOf(operation);
   const tools = toolsFor(operation);
   const { clock } = operation.ports;
@@ -70,7 +78,7 @@ export async function promote(operation: Operation, query?: DrbdWatch['query']):
 
   /** Returns undefined once the resource is Primary, or else the obstacle. */
   async function attempt(): Promise<Obstacle | undefined> {
-    const found = await (query === undefined ? queryResource(tools, name) : query(name));
+    const found = await modelFor(operation)[reading](name);
     if (found !== undefined && 'problem' in found) return { kind: 'wait', why: found.problem };
     if (found === undefined) {
       const why = (await tools.adjust(name))?.reason;
@@ -81,7 +89,7 @@ export async function promote(operation: Operation, query?: DrbdWatch['query']):
       return { kind: 'wait', why: `DRBD ${name} was already Primary on this node` };
     }
     const verdict = mayPromote(found, isShared(operation));
-    if (verdict.kind === 'no' || verdict.kind === 'wait') return verdict;
+    if ('fault' in verdict) return { ...verdict, why: whyUnready(verdict.fault, name, operation.nodeName) };
     const isOff = verdict.kind !== 'yes' && (await isKnownOff(operation, name));
     if (verdict.kind === 'alone' && !isOff) {
       if (clock.now() - began < waits)
@@ -127,11 +135,10 @@ export async function promote(operation: Operation, query?: DrbdWatch['query']):
 
 /** Makes this node a second Primary while the guest still runs on the peer. */
 export async function share(operation: Operation): Promise<OperationResult> {
-  if (isShared(operation)) return promote(operation);
+  if (isShared(operation)) return promote(operation, 'fresh');
   const name = resourceOf(operation);
   const tools = toolsFor(operation);
-  const found = await queryResource(tools, name);
-  const obstacle = found !== undefined && 'problem' in found ? found.problem : whyNotShared(name, found);
+  const obstacle = await whyNotShared(operation);
   const attempt = async (): Promise<DrbdFailure | undefined> =>
     (await tools.allowTwoPrimaries(name, true)) ?? tools.promote(name, operation.timeout);
   let failure = obstacle === undefined ? await attempt() : undefined;
@@ -152,7 +159,7 @@ export async function demote(operation: Operation): Promise<OperationResult> {
     const failure = await tools.demote(name);
     // A hung demotion may be queued behind a promotion that waits for the fence-peer handler. In that case, the
     // current role Secondary does not prove that the demotion is done.
-    if (failure === undefined || (failure.unfinished !== true && (await isUnused(tools, name)))) {
+    if (failure === undefined || (failure.unfinished !== true && (await isUnused(operation)))) {
       // A migration may have allowed two Primaries. If this call fails, the next `adjust` resets the option.
       if (!isShared(operation)) await tools.allowTwoPrimaries(name, false);
       return { ok: true };
@@ -173,8 +180,8 @@ export async function takeDown(operation: Operation): Promise<OperationResult> {
   const tools = toolsFor(operation);
   const { clock } = operation.ports;
   const began = clock.now();
-  const before = await queryResource(tools, name);
-  if (before !== undefined && !('problem' in before) && servesPeer(before))
+  const before = await modelFor(operation).fresh(name);
+  if (isUp(before) && servesPeer(before))
     return {
       ok: false,
       reason: `DRBD ${name} stays up because the peer is Primary and has no up-to-date copy`,
@@ -182,7 +189,7 @@ export async function takeDown(operation: Operation): Promise<OperationResult> {
     };
   for (;;) {
     const why = (await tools.down(name))?.reason;
-    const found = await queryResource(tools, name);
+    const found = await modelFor(operation).fresh(name);
     if (found === undefined || ('problem' in found && found.missing === true)) return { ok: true };
     if (clock.now() - began >= HELD_MS)
       return { ok: false, reason: why ?? `DRBD ${name} is still up`, timedOut: false };
@@ -213,25 +220,19 @@ async function isKnownOff({ ports, runDirectory }: Operation, name: string): Pro
   return (await first('/proc/uptime')) < (await first(`${runDirectory}/drbd-off-${name}`));
 }
 
-/** Returns the kernel state of the resource, or undefined if it is not up. */
-async function queryResource(
-  tools: DrbdTools,
-  name: string,
-): Promise<DrbdResource | DrbdProblem | undefined> {
-  const all = await tools.query();
-  return 'problem' in all ? all : all.find((resource) => resource.name === name);
-}
-
 /** Whether nothing here can use the resource: it is Secondary, not up, or this host has no DRBD. */
-async function isUnused(tools: DrbdTools, name: string): Promise<boolean> {
-  const found = await queryResource(tools, name);
+async function isUnused(operation: Operation): Promise<boolean> {
+  const found = await modelFor(operation).fresh(resourceOf(operation));
   return found === undefined || ('problem' in found ? found.missing === true : found.role !== 'Primary');
 }
 
-function whyNotShared(name: string, found: DrbdResource | undefined): string | undefined {
+async function whyNotShared(operation: Operation): Promise<string | undefined> {
+  const name = resourceOf(operation);
+  const found = await modelFor(operation).fresh(name);
   if (found === undefined) return `DRBD ${name} is down on this node; run drbdadm adjust ${name}`;
+  if ('problem' in found) return found.problem;
   const verdict = mayPromote(found, true);
-  if (verdict.kind === 'no' || verdict.kind === 'wait') return verdict.why;
+  if ('fault' in verdict) return whyUnready(verdict.fault, name, operation.nodeName);
   const isInStep = found.connections.some(
     ({ state, peerRole }) => state === 'Connected' && peerRole === 'Primary',
   );

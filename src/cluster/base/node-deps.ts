@@ -1,6 +1,6 @@
 /** The dependencies that a node is created with. */
 import type { HostFacts } from '#src/api/types/host-facts.ts';
-import type { Drbd, Host } from '#src/base/ports.ts';
+import type { DrbdModel, Host } from '#src/base/ports.ts';
 import type { AgentRegistry, ManagedUnits } from '#src/config/agent.ts';
 import type { KeyProblem } from '#src/config/key-file.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
@@ -49,7 +49,7 @@ export interface NodeDeps
   readonly watchdogTestPath?: string;
   /** Directory with the firmware's machine identification (DMI). Defaults to the standard Linux location. */
   readonly dmiDirectory?: string;
-  readonly drbd?: Drbd;
+  readonly drbd: DrbdModel;
   /** See LocalDeps. */
   readonly cpus?: number;
   /** Returns the memory figures of a simulated host. By default, they are read from the kernel and libvirt. */

@@ -70,7 +70,7 @@ export function createStorageManager(deps: StorageManagerDeps): StorageManager {
 
   async function isFencing(): Promise<boolean> {
     if (lostAmong(config().nodes, ledger()).length > 0) return true;
-    const resources = (await drbd?.query()) ?? [];
+    const resources = await drbd.freshStatus();
     return !('problem' in resources) && resources.some(({ suspended }) => suspended.length > 0);
   }
 

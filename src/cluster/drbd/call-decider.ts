@@ -1,13 +1,15 @@
 /** Decides what a call of DRBD's fence-peer handler needs next, in view of the other open calls. */
-import type { DrbdResource } from '#src/base/ports.ts';
+
+import type { DrbdResource, DrbdState } from '#src/base/ports.ts';
 import { canTakeOver } from '#src/cluster/fencing/host-rank.ts';
 import type { NodeConfig } from '#src/config/model.ts';
+import { isUp } from '#src/drbd/condition.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
-import type { NodeId } from '#src/membership/types.ts';
 import { type DrbdCall, noteFences } from './call.ts';
 import type { DrbdClaiming } from './claim-requests.ts';
+import type { DrbdContext } from './context.ts';
 import type { CopyTracker } from './copy-tracker.ts';
-import { type DrbdDecision, type DrbdFacts, decideDrbd, hasAllData } from './decision.ts';
+import { type DrbdDecision, decideDrbd, hasAllData } from './decision.ts';
 import { HANG_REPORT_MS } from './disk-activity.ts';
 import { type DrbdFactsDeps, drbdFacts, isLiveMember } from './facts.ts';
 import type { LivePeer } from './live-peer.ts';
@@ -16,24 +18,17 @@ import type { OpenCalls } from './open-calls.ts';
 import { connectionTo } from './peer.ts';
 import { whyNotResume } from './resume.ts';
 
-export interface CallDeciderDeps extends DrbdFactsDeps {
-  readonly self: { readonly id: NodeId };
+export interface CallDeciderDeps extends DrbdContext, DrbdFactsDeps {
   readonly calls: OpenCalls;
   readonly claiming: DrbdClaiming;
   readonly livePeer: LivePeer;
   readonly copies: CopyTracker;
-  readonly known: () => readonly { readonly name: string; readonly service: string }[];
 }
 
-export function createCallDecider(
-  deps: CallDeciderDeps,
-): (call: DrbdCall, drbd: DrbdFacts['drbd']) => DrbdDecision {
+export function createCallDecider(deps: CallDeciderDeps): (call: DrbdCall, drbd: DrbdState) => DrbdDecision {
   const { calls, clock, config, copies, livePeer, membership } = deps;
 
-  function decideAlone(
-    call: DrbdCall,
-    drbd: DrbdResource | { readonly problem: string } | undefined,
-  ): DrbdDecision {
+  function decideAlone(call: DrbdCall, drbd: DrbdState): DrbdDecision {
     const peer = calls.peerOf(call.note);
     if (!('problem' in peer)) {
       if (hasReconnected(call, peer, drbd)) {
@@ -54,8 +49,7 @@ export function createCallDecider(
       return decideDrbd({ ...facts, overtaken, isReplaceable, needsComparison });
     }
     const { resource } = call.note;
-    const isBack =
-      drbd !== undefined && !('problem' in drbd) && connectionTo(drbd, call.note)?.state === 'Connected';
+    const isBack = isUp(drbd) && connectionTo(drbd, call.note)?.state === 'Connected';
     if (isBack) return { kind: 'connected', why: `${resource} is connected again`, ends: '' };
     return { kind: 'refuse', why: peer.problem, ends: `${resource} is connected again` };
   }
@@ -83,11 +77,10 @@ export function createCallDecider(
    * Whether the peer has been connected since the call began. A call outlasts a connection if another peer keeps the I/O
    * suspended, and the handler may report the next loss late or never. The earlier fence is no proof for that loss.
    */
-  function hasReconnected(call: DrbdCall, peer: NodeConfig, drbd: DrbdFacts['drbd']): boolean {
+  function hasReconnected(call: DrbdCall, peer: NodeConfig, drbd: DrbdState): boolean {
     if (call.state === 'held') return false;
-    const isSeen = drbd !== undefined && !('problem' in drbd);
-    if (isSeen && connectionTo(drbd, call.note)?.state === 'Connected') return true;
-    const mayBeUnreported = call.isMissed || (isSeen && drbd.connections.length > 1);
+    if (isUp(drbd) && connectionTo(drbd, call.note)?.state === 'Connected') return true;
+    const mayBeUnreported = call.isMissed || (isUp(drbd) && drbd.connections.length > 1);
     return mayBeUnreported && (deps.connectedSince(call.note.resource, peer.id) ?? 0) > call.askedAt;
   }
 
@@ -95,7 +88,7 @@ export function createCallDecider(
   function decideClaim(call: DrbdCall, claim: DrbdDecision, drbd: DrbdResource): DrbdDecision {
     const lost = calls.of(drbd.name).flatMap((one) => {
       const peer = calls.peerOf(one.note);
-      const decision = decideAlone(one, drbd);
+      const decision = one === call ? claim : decideAlone(one, drbd);
       if ('problem' in peer || !isClaim(decision) || connectionTo(drbd, one.note)?.isClient === true)
         return [];
       return [{ peer, graceOver: decision.kind === 'claim' }];
@@ -139,7 +132,7 @@ export function createCallDecider(
 
   return (call, drbd) => {
     const decision = decideAlone(call, drbd);
-    if (drbd === undefined || 'problem' in drbd) return decision;
+    if (!isUp(drbd)) return decision;
     if (isClaim(decision)) return decideClaim(call, decision, drbd);
     const mayResume = call.frozen && call.state === 'frozen' && isSettled(decision);
     return mayResume ? decideResume(decision, drbd) : decision;
@@ -147,8 +140,8 @@ export function createCallDecider(
 }
 
 /** With more than two copies, the peer's copy may still be in use through another node. */
-function mayOutdate(drbd: DrbdFacts['drbd']): drbd is DrbdResource {
-  return drbd !== undefined && !('problem' in drbd) && drbd.connections.length <= 1 && hasAllData(drbd);
+function mayOutdate(drbd: DrbdState): drbd is DrbdResource {
+  return isUp(drbd) && drbd.connections.length <= 1 && hasAllData(drbd);
 }
 
 function isSettled({ kind }: DrbdDecision): boolean {

@@ -1,29 +1,18 @@
 /** Executes the decisions about a call of DRBD's fence-peer handler, until the I/O is no longer suspended. */
-import type { Drbd, DrbdResource, Millis } from '#src/base/ports.ts';
+
+import type { DrbdResource, Millis } from '#src/base/ports.ts';
 import { createSharedRuns } from '#src/base/queue.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeConfig } from '#src/config/model.ts';
+import { isUp } from '#src/drbd/condition.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { answer, type DrbdCall, forgetPeerCopy, step } from './call.ts';
 import { type CallDeciderDeps, createCallDecider } from './call-decider.ts';
 import { type DrbdDecision, isFrozen } from './decision.ts';
 import { drbdProof, POWER_FRESH_MS, proofKey } from './facts.ts';
-import type { DrbdStatusCache } from './kernel-status.ts';
 import type { DrbdNotes } from './notes.ts';
-import type { OffNowDeps } from './off-now.ts';
 
-export interface CallRunnerDeps
-  extends CallDeciderDeps,
-    Pick<OffNowDeps, 'powerOff'>,
-    Pick<NodeContext, 'log'> {
-  readonly drbd: Drbd | undefined;
+interface CallRunnerDeps extends CallDeciderDeps {
   readonly notes: DrbdNotes;
-  readonly kernelStatus: DrbdStatusCache;
-  /** Whether a fence device reports that the node is on. Unlike `hasPower`, this ignores replies to ping. */
-  readonly readsOn: (node: NodeConfig) => Promise<boolean>;
-  /** Resolves at the next ledger change, or after `longest` ms. */
-  readonly nextChange: (longest: Millis) => Promise<void>;
-  readonly cancel: AbortSignal;
 }
 
 export interface CallRunner {
@@ -55,7 +44,7 @@ const RESUME_TRIES = 5;
 const RESUME_PAUSE_MS: Millis = 3_000;
 
 export function createCallRunner(deps: CallRunnerDeps): CallRunner {
-  const { calls, cancel, claiming, clock, copies, kernelStatus, livePeer, membership, notes } = deps;
+  const { calls, cancel, claiming, clock, copies, livePeer, membership, notes } = deps;
   const decide = createCallDecider(deps);
   // A BMC has too few sessions for a reading per resource.
   const shareReading = createSharedRuns<NonNullable<DrbdCall['power']>>();
@@ -90,12 +79,12 @@ export function createCallRunner(deps: CallRunnerDeps): CallRunner {
   }
 
   async function evaluate(call: DrbdCall): Promise<void> {
-    const drbd = await kernelStatus.of(call.note.resource);
+    const drbd = await deps.drbd.recent(call.note.resource);
     if (cancel.aborted) return;
     // The cluster may have changed while this node was stalled, so no decision is made until its view is confirmed.
     const doubt = membership().stallCheck.confirmed();
     if (doubt !== undefined) return doubt;
-    const isSeen = drbd !== undefined && !('problem' in drbd);
+    const isSeen = isUp(drbd);
     if (isSeen) call.frozen = isFrozen(drbd);
     call.isWritable = isSeen && drbd.role === 'Primary' && drbd.suspended.length === 0;
     if (isSeen && !call.frozen) copies.resumed(drbd);
@@ -200,8 +189,8 @@ export function createCallRunner(deps: CallRunnerDeps): CallRunner {
       return calls.emit(call, `drbd.${outcome}`, `is allowed to continue because ${detail}`);
     }
     call.resumeTries += 1;
-    const problem = (await deps.drbd?.resumeIo(call.note.resource))?.reason;
-    kernelStatus.forget();
+    const problem = (await deps.drbd.resumeIo(call.note.resource))?.reason;
+    deps.drbd.invalidate(call.note.resource);
     call.answeredAt = clock.now();
     if (problem === undefined) {
       step(call, 'done');
@@ -229,7 +218,7 @@ export function createCallRunner(deps: CallRunnerDeps): CallRunner {
       return;
     call.readingPower = true;
     call.power = await shareReading(peer.id, async () => {
-      const off = await deps.powerOff(peer, cancel);
+      const off = await deps.powerOff(peer);
       const isFenced = nodeRecord(committedLedger(membership().agreement), peer.id).standing === 'fenced';
       const isOn = off === undefined && isFenced && (await deps.readsOn(peer));
       return { at: clock.now(), off, isOn };

@@ -5,27 +5,22 @@
  *
  * A request excludes its target from the view, so it is withdrawn if the fence fails or is no longer needed.
  */
+
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { DrbdClaim } from '#src/cluster/base/call-schemas.ts';
-import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
-import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import { outranks } from '#src/cluster/fencing/host-rank.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, NodeId } from '#src/membership/types.ts';
 import { createDrbdClaims, type DrbdClaims } from './claims.ts';
+import type { DrbdContext } from './context.ts';
 import type { CopyTracker } from './copy-tracker.ts';
 
-export interface DrbdClaimingDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership'> {
-  readonly self: NodeId;
-  readonly operators: () => Pick<NodeCommands, 'fence' | 'fenceAgain' | 'withdraw'>;
-  readonly copies: Pick<CopyTracker, 'hasOvertaken'>;
-  readonly forward: ClusterRpc['forward'];
-  readonly ask: ClusterRpc['ask'];
+interface DrbdClaimingDeps extends DrbdContext {
+  readonly copies: CopyTracker;
   /** `why` is set if the target requested its own fence. */
   readonly began: (target: NodeConfig, why?: string) => void;
 }
@@ -65,6 +60,7 @@ interface Sent {
 }
 
 export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
+  const self = deps.self.id;
   /** The claims of one view. They are all resent to the coordinator of the next view. */
   let claims: { readonly epoch: Epoch; readonly of: DrbdClaims } | undefined;
   const running = new Map<NodeId, Promise<unknown>>();
@@ -76,7 +72,7 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
 
   /** A node that has asked its peer to fence it must not fence that peer, or both could lose power. */
   function hasYielded(): boolean {
-    return deps.clock.now() - yieldedAt < SPARE_MS && recentFailure(deps.self) === undefined;
+    return deps.clock.now() - yieldedAt < SPARE_MS && recentFailure(self) === undefined;
   }
 
   function recentFailure(target: NodeId): string | undefined {
@@ -133,7 +129,7 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
       return result('AGAIN', 'the claim was withdrawn');
     }
     // A stale copy must not claim a fence.
-    if (claim.target === deps.self && deps.copies.hasOvertaken(claim.asker))
+    if (claim.target === self && deps.copies.hasOvertaken(claim.asker))
       return result('FAIL', 'the peer has newer data, because this node was fenced; reset this node');
     const failure = recentFailure(claim.target);
     if (failure !== undefined) return result('FAIL', failure);
@@ -150,14 +146,14 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
         // The coordinator does not fence itself. If it is the target, the claimant fences it, and the coordinator's own
         // claim against the claimant is refused.
         const target = deps.config().nodes.find(({ id }) => id === claim.target);
-        if (target !== undefined && target.id !== deps.self) fence(target);
+        if (target !== undefined && target.id !== self) fence(target);
         return result('SUCCESS', 'it is being fenced');
       }
     }
   }
 
   async function send(target: NodeConfig, ready: boolean): Promise<string> {
-    const claim: DrbdClaim = { asker: deps.self, target: target.id, ready };
+    const claim: DrbdClaim = { asker: self, target: target.id, ready };
     const { agreement } = deps.membership();
     const view = agreement.activeView;
     if (view === undefined) return 'this node has not joined a view';
@@ -175,14 +171,14 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
   /** A node cannot fence itself, so a coordinator that yields asks another member to replace it. */
   async function sendYield(cause: string | undefined): Promise<string> {
     const view = deps.membership().agreement.activeView;
-    const others = view?.members.filter(({ id }) => id !== deps.self) ?? [];
+    const others = view?.members.filter(({ id }) => id !== self) ?? [];
     const member = others.find(({ id }) => id === view?.epoch.proposer) ?? others[0];
     if (member === undefined) return 'this node has not joined a view';
     yieldedAt = deps.clock.now();
-    const answer = await deps.ask(member, 'drbd-yield', { node: deps.self, ...(cause && { cause }) });
+    const answer = await deps.ask(member, 'drbd-yield', { node: self, ...(cause && { cause }) });
     if (answer instanceof Error) return answer.message;
     const { code, message } = answer;
-    if (code !== 'SUCCESS') failures.set(deps.self, { at: deps.clock.now(), message });
+    if (code !== 'SUCCESS') failures.set(self, { at: deps.clock.now(), message });
     return message;
   }
 
@@ -204,11 +200,11 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
       if (sent.get(target)?.ready !== true) return;
       sent.delete(target);
       spare(target, [LOST]);
-      const claim: DrbdClaim = { asker: deps.self, target, ready: false, isWithdrawn: true };
+      const claim: DrbdClaim = { asker: self, target, ready: false, isWithdrawn: true };
       if (!deps.membership().agreement.isCoordinator) void deps.forward('drbd-claim', claim);
     },
-    mayYield: () => recentFailure(deps.self) === undefined,
-    yield: (cause) => repeat(deps.self, true, () => sendYield(cause)),
+    mayYield: () => recentFailure(self) === undefined,
+    yield: (cause) => repeat(self, true, () => sendYield(cause)),
     yielded(request) {
       const target = deps.config().nodes.find(({ id }) => id === request.node);
       if (target === undefined) return result('NODE', 'the node is not in cluster.xml');
@@ -220,7 +216,7 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
     renew({ id }) {
       const { agreement } = deps.membership();
       const { since } = nodeRecord(committedLedger(agreement), id);
-      const claim: DrbdClaim = { asker: deps.self, target: id, ready: false, outdatedProof: since };
+      const claim: DrbdClaim = { asker: self, target: id, ready: false, outdatedProof: since };
       if (agreement.isCoordinator) heard(claim);
       else void deps.forward('drbd-claim', claim);
     },

@@ -6,78 +6,49 @@
  * live node are merged. A false report that the peer is off would let two nodes write. Without proof, the I/O therefore
  * stays suspended, and the status shows why.
  */
+
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { CommandResult, DrbdUseDataCommand } from '#src/api/types/commands.ts';
-import type { Drbd, Files, Millis } from '#src/base/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { DrbdClaim } from '#src/cluster/base/call-schemas.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { FenceTimes } from '#src/cluster/fencing/fence-times.ts';
-import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
+import { createTask, type Monitor, type NextRound } from '#src/cluster/base/monitor.ts';
+import type { Unready } from '#src/cluster/ledger/prerequisite-records.ts';
+import { isServiceKey } from '#src/cluster/ledger/records.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
-import { committedLedger } from '#src/membership/ledger.ts';
-import type { QuorumVerdict } from '#src/membership/quorum.ts';
-import type { NodeId } from '#src/membership/types.ts';
-import type { KnownPrerequisite } from '#src/resources/node/local-types.ts';
-import { createBlockedQuery } from './blocked-query.ts';
+import { isUp } from '#src/drbd/condition.ts';
+import { sameEpoch } from '#src/membership/epoch.ts';
+import { committedLedger, newRecords } from '#src/membership/ledger.ts';
+import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
 import { drbdWaits, hold, warningsOfCall } from './call.ts';
-import { type CallRunnerDeps, createCallRunner } from './call-runner.ts';
-import { createDrbdClaiming, type DrbdClaimingDeps } from './claim-requests.ts';
+import { createCallRunner } from './call-runner.ts';
+import { createDrbdClaiming } from './claim-requests.ts';
 import { createConnectionTimes } from './connection-times.ts';
-import { type CopyTracker, type CopyTrackerDeps, createCopyTracker } from './copy-tracker.ts';
+import type { DrbdContext } from './context.ts';
+import { createCopyTracker } from './copy-tracker.ts';
 import { hasAllData } from './decision.ts';
+import { SAMPLE_MS } from './disk-activity.ts';
 import { type DrbdProof, drbdProof, lastFence, proofKey } from './facts.ts';
 import { createInSync } from './in-sync.ts';
-import { createDrbdStatusCache } from './kernel-status.ts';
-import { createLivePeer, type LivePeerDeps } from './live-peer.ts';
-import { createMigrationAborter, type MigrationAborterDeps } from './migration-abort.ts';
+import { createLivePeer } from './live-peer.ts';
+import { createMigrationAborter } from './migration-abort.ts';
 import { createMissedCalls } from './missed-calls.ts';
 import { missingProofWaits } from './missing-proof.ts';
 import { createDrbdNotes, type DrbdNote } from './notes.ts';
-import { type OffNowDeps, whyOff } from './off-now.ts';
 import { recordOnlyCopy } from './only-copy.ts';
-import { createOpenCalls, type OpenCallsDeps } from './open-calls.ts';
+import { createOpenCalls } from './open-calls.ts';
 import { createOutdater } from './outdate.ts';
 import { createProvenCopies } from './proven-copies.ts';
 import { createProvenOff } from './proven-off.ts';
 import { createStalledCopies, type StalledCopies } from './stalled-copies.ts';
-import { createStalledDisks, type StalledDisksDeps } from './stalled-disks.ts';
+import { createStalledDisks } from './stalled-disks.ts';
 import type { StartGuard } from './start-guard.ts';
-import { createSurvivalKeeper, type SurvivalDeps, type SurvivalKeeper } from './survival.ts';
-import { createUseAllData, type UseAllDataDeps } from './use-all-data.ts';
-import { createUseData, type UseData } from './use-data.ts';
-import { routeUseData } from './use-data-routing.ts';
-
-export interface DrbdControllerDeps
-  extends Omit<DrbdClaimingDeps, 'self' | 'began' | 'copies' | 'operators'>,
-    Pick<UseAllDataDeps, 'waiver'>,
-    Pick<SurvivalDeps, 'survivalPath' | 'formerHolders'>,
-    OffNowDeps,
-    Pick<StalledDisksDeps, 'isGuest' | 'stallsChanged'>,
-    Pick<MigrationAborterDeps, 'local'>,
-    Pick<OpenCallsDeps, 'suspect'>,
-    Pick<CallRunnerDeps, 'readsOn' | 'nextChange' | 'hasTimedOut'>,
-    Pick<LivePeerDeps, 'cutOff' | 'checkDevices'>,
-    Pick<CopyTrackerDeps, 'boot' | 'publisher' | 'unready' | 'overdueAt'>,
-    Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership' | 'emit'> {
-  readonly self: { readonly id: NodeId; readonly name: string };
-  readonly power: () => PowerUp;
-  readonly operators: () => ReturnType<DrbdClaimingDeps['operators']> &
-    ReturnType<UseAllDataDeps['operators']>;
-  readonly quorum: () => QuorumVerdict;
-  /** Access to DRBD; undefined on a host without it. */
-  readonly drbd: Drbd | undefined;
-  /** DRBD resources of cluster.xml; see Groundworks.known. */
-  readonly known: () => readonly KnownPrerequisite[];
-  readonly refreshKnown: () => void;
-  /** File for data that must survive a power loss; undefined if none is stored. */
-  readonly inSyncPath: string | undefined;
-  readonly fenceTimes: FenceTimes;
-  readonly files: Files;
-  readonly runDirectory: string;
-}
+import { createSurvivalKeeper, type SurvivalKeeper } from './survival.ts';
+import { unreadyServices } from './unready.ts';
+import { createUseAllData } from './use-all-data.ts';
+import { createUseData, routeUseData, type UseData } from './use-data.ts';
 
 export interface DrbdController
   extends HandlersOf<'drbd'>,
@@ -85,7 +56,12 @@ export interface DrbdController
     Pick<SurvivalKeeper, 'mayBeOutlived'> {
   /** Resumes the calls left by an earlier daemon, or by handlers that found no daemon. */
   start(): Promise<void>;
-  readonly copies: Pick<CopyTracker, 'follow' | 'unready'>;
+  /** Follows the ledger and the peer. */
+  readonly monitor: Monitor;
+  /** Must be called when the state of a copy or of its disk has changed. */
+  copiesChanged(): void;
+  /** Why each service cannot run on this node. Undefined without DRBD resources, and until all have been checked. */
+  unready(): Record<string, Unready> | undefined;
   /** Executes an operator's decision that another member has forwarded. */
   decided(command: DrbdUseDataCommand): Promise<CommandResult>;
   /** Decides another member's claim, as coordinator. */
@@ -93,7 +69,7 @@ export interface DrbdController
   /** Outdates local copies at the request of their Primary. */
   readonly outdate: CallHandlers['drbd-outdate'];
   readonly discardIncoming: CallHandlers['discard-incoming'];
-  readonly cutOff: LivePeerDeps['cutOff'];
+  readonly cutOff: DrbdContext['cutOff'];
   /** Fences a member that yields. */
   readonly yielded: CallHandlers['drbd-yield'];
   hasStalledDisk(): boolean;
@@ -107,69 +83,44 @@ export interface DrbdController
   stop(): void;
 }
 
-const nameOf = ({ resource }: KnownPrerequisite): string => resource.attributes['resource'] ?? '';
+/** The times at which the copies were in sync are saved every minute. */
+const SAMPLES_PER_SAVE = 12;
 
-export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
-  const { clock, config, membership, emit } = deps;
+/** `abort` aborts `deps.cancel`. */
+export function createDrbdController(deps: DrbdContext, abort: () => void): DrbdController {
+  const { clock, config, membership, emit, drbd, known } = deps;
   const notes = createDrbdNotes(deps.files, deps.runDirectory, deps.log);
   const calls = createOpenCalls(deps, notes);
-  const kernelStatus = createDrbdStatusCache(deps.drbd, clock);
-  const ending = new AbortController();
-  const known = (): readonly (KnownPrerequisite & { readonly name: string })[] =>
-    deps.known().map((one) => ({ ...one, name: nameOf(one) }));
-  const isConfigured = (resource: string): boolean => deps.known().some((one) => nameOf(one) === resource);
-  const inSync = createInSync({
-    files: deps.files,
-    path: deps.inSyncPath,
-    clock,
-    log: deps.log,
-    now: () => known().flatMap(({ ready, name }) => (ready ? [name] : [])),
-  });
-  const copies = createCopyTracker({
-    ...deps,
-    known,
-    isConfigured,
-    isObsolete: (name) => stalled.isObsolete(name),
-  });
-  const claiming = createDrbdClaiming({ ...deps, self: deps.self.id, began, copies });
-  const disks = createStalledDisks({ ...deps, known, copies, claiming, kernelStatus });
+  const inSync = createInSync(deps);
+  const copies = createCopyTracker(deps, (name) => stalled.isObsolete(name));
+  const claiming = createDrbdClaiming({ ...deps, began, copies });
+  const disks = createStalledDisks(deps, copies, claiming);
+  const isStalled = (resource: string): boolean => disks.stallOf(resource) !== undefined;
+  const sampling = createTask(clock, sample, SAMPLE_MS);
+  let samples = 0;
+  let followed: { readonly ledger: Ledger; readonly epoch: Epoch | undefined } | undefined;
   const connectionTimes = createConnectionTimes(clock);
-  const missed = createMissedCalls({ ...deps, kernelStatus, callsOf: calls.of, open: openMissed });
-  const allCopies = createUseAllData({
-    ...deps,
-    known,
-    copies,
-    choice: () => choice,
-    lastInSync: inSync.last,
-  });
-  const choice: UseData = createUseData({
-    ...deps,
-    promotionRefused: missed.promotionRefused,
-    copies,
-    whyOff: (node) => whyOff(deps, node, ending.signal),
-    history: allCopies.history,
-  });
+  const missed = createMissedCalls({ ...deps, callsOf: calls.of, open: openMissed });
+  const allCopies = createUseAllData({ ...deps, copies, choice: () => choice, lastInSync: inSync.last });
+  const { promotionRefused } = missed;
+  const choice: UseData = createUseData({ ...deps, promotionRefused, copies, history: allCopies.history });
   const factsDeps = {
     ...deps,
     reportedProof: notes.reportedProof,
     isChosen: choice.isChosen,
-    fencedAt: deps.fenceTimes.of,
-    isConfigured,
     connectedSince,
   };
-  const migrations = createMigrationAborter({ ...deps, self: deps.self.id, known, cancel: ending.signal });
-  const survival = createSurvivalKeeper({ ...deps, known, copies });
+  const migrations = createMigrationAborter(deps);
+  const survival = createSurvivalKeeper(deps, copies);
   const provenCopies = createProvenCopies({
     ...deps,
-    known,
     survival,
     copies,
     choice,
     isPeerOff: (resource) => config().nodes.some((peer) => currentProof(resource, peer) !== undefined),
   });
   const livePeer = createLivePeer({
-    ...factsDeps,
-    self: deps.self.id,
+    ...deps,
     copies,
     mayYield: claiming.mayYield,
     suspendedFor: missed.suspendedFor,
@@ -178,22 +129,11 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       await deps.files.writeDurably(`${deps.inSyncPath}.probe`, new Uint8Array(1), 0o600).catch(() => {});
     },
     abortMigrations: migrations.abort,
-    cancel: ending.signal,
   });
-  const runner = createCallRunner({
-    ...factsDeps,
-    known,
-    calls,
-    notes,
-    kernelStatus,
-    copies,
-    claiming,
-    livePeer,
-    cancel: ending.signal,
-  });
+  const runner = createCallRunner({ ...factsDeps, calls, notes, copies, claiming, livePeer });
   const outdate = createOutdater({
-    drbd: deps.drbd && { ...deps.drbd, query: createBlockedQuery(deps.drbd, deps.files, clock) },
-    isStalled: disks.isStalled,
+    drbd,
+    isStalled,
     bar: (resource) => stalled.bar(resource),
     objection(resource) {
       if (copies.isAhead(resource)) return 'may have newer data';
@@ -202,12 +142,17 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   });
   const stalled: StalledCopies = createStalledCopies({
     ...deps,
-    known,
     copies,
-    isStalled: disks.isStalled,
+    isStalled,
     outdate: (resources) => outdate({ resources }),
-    cancel: ending.signal,
   });
+
+  async function sample(): Promise<NextRound> {
+    // A hung system disk must not delay the samples.
+    if (samples++ % SAMPLES_PER_SAVE === 1) void inSync.save();
+    await disks.sample();
+    return known().length + disks.warnings().length > 0 ? SAMPLE_MS : undefined;
+  }
 
   /**
    * When the resource last connected to the peer. A stall of this node is treated as a connection, because one may have been made
@@ -239,8 +184,8 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
    * If DRBD connects to one of them later, that node has booted again.
    */
   async function offFor(resource: string): Promise<readonly string[]> {
-    const seen = await kernelStatus.of(resource);
-    if (seen === undefined || 'problem' in seen || !hasAllData(seen)) return [];
+    const seen = await drbd.recent(resource);
+    if (!isUp(seen) || !hasAllData(seen)) return [];
     if (membership().stallCheck.since !== undefined || !deps.quorum().quorate) return [];
     const off = config().nodes.flatMap((peer) => {
       const key = proofKey(resource, peer.id);
@@ -293,25 +238,48 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   }
 
   function follow(): void {
+    followed = { ledger: deps.ledger(), epoch: deps.epoch() };
     copies.follow();
     stalled.follow();
-    survival.follow();
-    for (const [name, replica] of new Map(known().map((one) => [one.name, one.replica]))) {
+    provenCopies.follow();
+    for (const { name, replica } of known()) {
       connectionTimes.observe(name, replica);
       missed.observe(name, replica);
     }
+    if (known().length > 0) sampling.resume();
+  }
+
+  /** A takeover changes the record of each service several times, and the records of the copies depend on none of them. */
+  function ledgerChanged(): void {
+    const isSame =
+      followed !== undefined &&
+      sameEpoch(followed.epoch, deps.epoch()) &&
+      newRecords(followed.ledger, deps.ledger()).every(({ key }) => isServiceKey(key));
+    if (!isSame || deps.overdueAt() !== undefined) follow();
+  }
+
+  function unready(): Record<string, Unready> | undefined {
+    // An unchecked resource must not disqualify this node. The other nodes wait for its first report instead.
+    if (known().length === 0 || known().some(({ state }) => state === undefined)) return undefined;
+    return unreadyServices(
+      known().map(({ service, name, state }) => ({
+        service,
+        state,
+        copies: copies.copiesOf(name),
+        stall: disks.stallOf(name),
+      })),
+    );
   }
 
   return {
     async start() {
-      if (deps.drbd === undefined) return;
       // Adding or removing a witness restarts the daemon.
       if (config().quorum.witness !== undefined) {
         await survival.load();
         provenCopies.start();
       }
-      await inSync.start();
-      disks.start();
+      await inSync.load();
+      sampling.start();
       for (const note of await notes.read()) {
         // A handler may already have contacted this daemon.
         if (calls.has(note)) continue;
@@ -329,7 +297,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       const call = calls.take(note, 'held');
       if (!call.inherited && (call.state !== 'held' || isNew)) calls.begin(call);
       call.inherited = false;
-      kernelStatus.forget();
+      drbd.invalidate(note.resource);
       const result = hold(call, { patience }, clock, () => runner.freeze(call, 'impatient'));
       if (isNew) {
         calls.emit(
@@ -351,7 +319,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     useData: (command) =>
       command.missingOn === undefined
         ? routeUseData(deps, choice, command)
-        : recordOnlyCopy({ ...factsDeps, copies }, command),
+        : recordOnlyCopy(deps, copies, command),
     mayBeOutlived: survival.mayBeOutlived,
     useAllData: allCopies.decide,
     undecided: allCopies.waits,
@@ -360,18 +328,25 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       choice.isChosen(resource)
         ? `picket drbd use-data ${resource} is in progress`
         : copies.whyStale(resource),
-    promotionRefused: missed.promotionRefused,
-    copies: { follow, unready: disks.unready },
+    promotionRefused,
+    monitor: {
+      follow: ledgerChanged,
+      reloaded: follow,
+      heard: provenCopies.heard,
+      peerChanged: provenCopies.follow,
+    },
+    copiesChanged: follow,
+    unready,
     decided: (command) => choice.decide([command.resource], command),
     claimed: (claim) => claiming.heard(claim),
     outdate,
     discardIncoming: migrations.discard,
     cutOff: deps.cutOff,
     yielded: (request) => claiming.yielded(request),
-    hasStalledDisk: () => known().some(({ name }) => disks.isStalled(name)),
+    hasStalledDisk: () => known().some(({ name }) => isStalled(name)),
     waits: () => [
       ...drbdWaits(calls.all(), deps.self.name, calls.nameOf),
-      ...missingProofWaits({ ...deps, known, needsProof }),
+      ...missingProofWaits(deps, needsProof),
     ],
     warnings: () => [
       ...calls.all().flatMap((call) => warningsOfCall(call, deps.self.name)),
@@ -382,10 +357,9 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     diskWarnings: disks.warnings,
     // Waiting handlers get no answer. They retry with the next daemon.
     stop() {
-      ending.abort();
+      abort();
       provenCopies.stop();
-      inSync.stop();
-      disks.stop();
+      sampling.stop();
       missed.stop();
       for (const call of calls.all()) {
         call.impatient();

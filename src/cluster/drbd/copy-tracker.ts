@@ -1,8 +1,8 @@
 /**
  * Keeps this node's record of its DRBD copies in the ledger, and applies copy-rules.ts to the services that use them.
  */
+
 import type { DrbdResource, Millis } from '#src/base/ports.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
 import { lastPossibleFence } from '#src/cluster/fencing/false-fence.ts';
 import {
   areCopiesInvalid,
@@ -15,13 +15,12 @@ import {
 import { unopposedBoots } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { ReplicaState, Unready } from '#src/config/agent.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
+import type { ReplicaState } from '#src/config/agent.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import type { KnownPrerequisite, ServicePrerequisites } from '#src/resources/node/local-types.ts';
+import type { DrbdContext } from './context.ts';
 import {
   afterAbsence,
   type Copies,
@@ -31,7 +30,6 @@ import {
   isAhead,
   isCompared,
   isMissing,
-  isPeerMissing,
   neverCopied,
   observe,
   observeDown,
@@ -42,22 +40,6 @@ import {
 } from './copy-rules.ts';
 import { createCopyWarnings } from './copy-warnings.ts';
 
-export interface CopyTrackerDeps extends Pick<NodeContext, 'clock' | 'membership' | 'publisher'> {
-  readonly self: { readonly id: NodeId; readonly name: string };
-  readonly boot: string;
-  readonly config: () => ClusterConfig;
-  /** The DRBD resources of cluster.xml. */
-  readonly known: () => readonly (KnownPrerequisite & { readonly name: string })[];
-  readonly isConfigured: (resource: string) => boolean;
-  readonly unready: ServicePrerequisites['unready'];
-  /** See StalledCopies. */
-  readonly isObsolete?: (resource: string) => boolean;
-  /** See WatchdogController.overdueAt. */
-  readonly overdueAt: () => Millis | undefined;
-  /** Resolves at the next ledger change, or after `longest` ms. */
-  readonly nextChange: (longest: Millis) => Promise<void>;
-}
-
 export interface CopyTracker {
   /** Call this when a copy, the ledger or the view has changed. */
   follow(): void;
@@ -67,8 +49,6 @@ export interface CopyTracker {
   whyOvertaken(resource: string): string | undefined;
   /** Whether the member has survived a fence, and still lacks data of one of this node's copies. */
   hasOvertaken(member: NodeId): boolean;
-  /** The agents' reasons why each service cannot run on this node, extended with the reasons from `whyStale`. */
-  unready(): ReadonlyMap<string, Unready>;
   /**
    * Records an operator's decision for this node's copy. Resolves with true once all members have stored it. `missingOn` is
    * the peer without which a new resource was created.
@@ -108,7 +88,8 @@ const BAR_MS: Millis = 4_000;
 /** After a stall of the host, DRBD can report a lost connection as established for this long. */
 const LOSS_DETECTION_MS: Millis = 30_000;
 
-export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
+/** For `isObsolete`, see StalledCopies. */
+export function createCopyTracker(deps: DrbdContext, isObsolete: (resource: string) => boolean): CopyTracker {
   const { self, boot, clock, known } = deps;
   const agreement = (): Membership['agreement'] => deps.membership().agreement;
   /**
@@ -136,17 +117,11 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
     records.size === 0 ? undefined : Object.fromEntries(records),
   );
 
-  const unusable = createCopyWarnings({
-    self: self.id,
-    config: deps.config,
-    ledger: () => agreement().ledger,
-    view: () => agreement().activeView,
-    clock,
-  });
+  const unusable = createCopyWarnings(deps);
 
   function copiesOf(resource: string): Copies {
     const { ledger, activeView } = agreement();
-    const copy = ({ id, name }: CopyTrackerDeps['self']): Copy => ({
+    const copy = ({ id, name }: DrbdContext['self']): Copy => ({
       node: name,
       record: id === self.id ? records.get(resource) : copyRecordOf(ledger, id, resource),
       memberBoot: activeView?.members.find((member) => member.id === id)?.incarnation.boot,
@@ -199,7 +174,7 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
     if (isOverdue()) for (const [name, record] of records) records.set(name, afterAbsence(record, boot));
     let survived: readonly string[] | undefined;
     for (const { name, replica, mayBeUp } of known()) {
-      if (deps.isObsolete?.(name)) continue;
+      if (isObsolete(name)) continue;
       const missing = mayBeUp ? undefined : observeDown(copiesOf(name));
       if (missing !== undefined) records.set(name, missing);
       if (replica?.outdated !== true) beingForced.delete(name);
@@ -238,27 +213,6 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       return known().some(
         ({ name }) => isAhead(copiesOf(name)) && isFencedSinceSync(name, member, incarnation?.boot),
       );
-    },
-    unready() {
-      const restricted = new Map(deps.unready());
-      for (const { service, name, replica } of known()) {
-        const found = restricted.get(service);
-        // The agent would recommend remedies for a disk that is not a copy of this resource.
-        const copies = copiesOf(name);
-        if (found !== undefined && isMissing(copies, copies.own)) {
-          const why = neverCopied(name, self.name);
-          restricted.set(service, { ...found, start: why, move: why });
-          continue;
-        }
-        // For a Consistent copy, the agent's reason against a start suggests `use-data`, and the one against a move does not.
-        const isConsistent = replica && !replica.upToDate && !replica.outdated && !replica.inconsistent;
-        if (isConsistent && found?.start && found.move && !isPeerMissing(copies))
-          restricted.set(service, { ...found, start: found.move });
-        const start = whyStale(copies);
-        if (found === undefined || found.start !== undefined || start === undefined) continue;
-        restricted.set(service, { ...found, start, move: whyStale(copies, 'move') ?? start });
-      }
-      return restricted;
     },
     async choose(resource, who, missingOn) {
       const since = Math.round(clock.wall());

@@ -2,25 +2,18 @@
  * Warns about DRBD copies that could not take over. The members already publish the state of their copies for placement,
  * so every node derives the same warnings from the ledger.
  */
-import type { Clock, Millis } from '#src/base/ports.ts';
+
+import type { Millis } from '#src/base/ports.ts';
 import { unfenceable } from '#src/cluster/ledger/device-records.ts';
 import { copyRecordOf } from '#src/cluster/ledger/drbd-records.ts';
 import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import type { Ledger, NodeId, View } from '#src/membership/types.ts';
-
-export interface CopyWarningsDeps {
-  readonly self: NodeId;
-  readonly config: () => ClusterConfig;
-  readonly ledger: () => Ledger;
-  readonly view: () => View | undefined;
-  readonly clock: Pick<Clock, 'now' | 'wall'>;
-}
+import type { View } from '#src/membership/types.ts';
+import type { DrbdContext } from './context.ts';
 
 export interface CopyWarnings {
   /** Call this when the ledger or the view has changed. */
@@ -31,7 +24,8 @@ export interface CopyWarnings {
 /** A copy connects and catches up within this time after a routine restart. */
 const SETTLE_MS: Millis = 15_000;
 
-export function createCopyWarnings({ self, config, ledger, view, clock }: CopyWarningsDeps): CopyWarnings {
+export function createCopyWarnings({ self, config, ledger, membership, clock }: DrbdContext): CopyWarnings {
+  const view = (): View | undefined => membership().agreement.activeView;
   let faults = new Map<string, { readonly at: Millis; readonly since: Millis }>();
 
   function find() {
@@ -39,11 +33,13 @@ export function createCopyWarnings({ self, config, ledger, view, clock }: CopyWa
     return members.flatMap(({ id, incarnation }) => {
       const record = prerequisiteRecordOf(ledger(), id);
       if (record?.boot !== incarnation.boot) return [];
-      return Object.entries(record.services).flatMap(([service, { copy, move: cause }]) =>
-        // A stalled disk has one warning for all of its copies.
-        copy === undefined || cause === undefined || copy.fault === 'hung' || copy.fault === 'slow'
-          ? []
-          : [{ key: `${id} ${service}`, id, service, cause, ...copy, fault: copy.fault }],
+      return Object.entries(record.services).flatMap(([service, unready]) =>
+        [unready, ...(unready.others ?? [])].flatMap(({ copy, move: cause }) =>
+          // A stalled disk has one warning for all of its copies.
+          copy === undefined || cause === undefined || copy.fault === 'hung' || copy.fault === 'slow'
+            ? []
+            : { key: `${id} ${service} ${copy.resource}`, id, service, cause, ...copy, fault: copy.fault },
+        ),
       );
     });
   }
@@ -54,7 +50,7 @@ export function createCopyWarnings({ self, config, ledger, view, clock }: CopyWa
     const entry = serviceEntry(ledger(), service);
     const owner = entry?.state === 'started' ? entry.owner : undefined;
     // The node that runs the service reports its own disk and any resync as `resource.degraded`.
-    if (owner === self && (id === self || fault === 'resyncing')) return false;
+    if (owner === self.id && (id === self.id || fault === 'resyncing')) return false;
     if (fault !== 'disconnected') return true;
     // Both sides report a lost connection, but only the copy that is not in use becomes stale.
     return owner !== id && (view()?.members.length ?? 0) > 1;

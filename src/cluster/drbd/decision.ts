@@ -4,7 +4,7 @@
  * It is not enough that the peer is off: DRBD may continue only on a node whose data is up to date. An unresponsive
  * peer is never assumed to be dead (DRBD's exit code 5), no matter how much time has passed.
  */
-import type { DrbdResource } from '#src/base/ports.ts';
+import type { DrbdResource, DrbdState } from '#src/base/ports.ts';
 import type { NodeRecord } from '#src/membership/types.ts';
 
 /** The result of asking a live peer to outdate its copy (live-peer.ts). */
@@ -17,8 +17,7 @@ export interface PeerCopy {
 
 export interface DrbdFacts {
   readonly resource: string;
-  /** The resource's kernel state, or why it is unavailable; undefined if the resource does not exist. */
-  readonly drbd: DrbdResource | { readonly problem: string } | undefined;
+  readonly drbd: DrbdState;
   /** See UseData.isChosen. */
   readonly chosen: boolean;
   /** See CopyTracker.whyOvertaken. */
@@ -149,22 +148,6 @@ export function isComplete({ disks }: DrbdResource): boolean {
 /** Whether the resource is in use here and its I/O is suspended until the peer is off. */
 export function isFrozen({ role, suspended }: DrbdResource): boolean {
   return role === 'Primary' && suspended.includes('fencing');
-}
-
-const CLOSING: ReadonlySet<string> = new Set([
-  'Timeout',
-  'BrokenPipe',
-  'NetworkFailure',
-  'ProtocolError',
-  'TearDown',
-]);
-
-/**
- * Whether DRBD is still closing a lost connection, for which it waits for the local disk (drbd_disconnected). Until that is
- * done, it neither calls its handler nor reconnects.
- */
-export function isClosing({ connections }: DrbdResource): boolean {
-  return connections.length === 1 && connections.every(({ state }) => CLOSING.has(state));
 }
 
 /** Decides what to do about a peer that is a live member. It is fenced only if it cannot outdate its copy, and never for a promotion. */

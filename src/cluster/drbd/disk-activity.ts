@@ -126,3 +126,9 @@ function hungDisks(
   // The kernel does not count the requests in a blocked queue, so a hung disk may appear idle. So does a spare.
   return disks.every((name) => isQuiet(activities.get(name))) ? disks : [];
 }
+
+export function pathsOf(stalls: readonly Stall[]): string {
+  return [...new Set(stalls.flatMap(({ disks }) => disks.map((disk) => `/dev/${disk}`)))]
+    .toSorted()
+    .join(', ');
+}

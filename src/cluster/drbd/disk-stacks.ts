@@ -1,14 +1,14 @@
 /** Finds the block devices under a DRBD resource, without any request that a hung disk could block. */
-import { type Drbd, type Files, readTextOrEmpty } from '#src/base/ports.ts';
-import { isClosing } from './decision.ts';
+
+import type { DrbdModel, Files } from '#src/base/ports.ts';
+import { isClosing, isUp } from '#src/drbd/condition.ts';
+import { readProc } from '#src/drbd/proc.ts';
 import type { DiskStack } from './disk-activity.ts';
-import type { DrbdStatusCache } from './kernel-status.ts';
 
 /** Returns a function that never rejects. Each function looks up the minor numbers of a resource only once. */
 export function createStackReader(
-  drbd: Pick<Drbd, 'minors'>,
+  drbd: Pick<DrbdModel, 'minors' | 'recent'>,
   files: Files,
-  kernelStatus: Pick<DrbdStatusCache, 'of'>,
 ): (resource: string) => Promise<readonly DiskStack[]> {
   const known = new Map<string, readonly string[]>();
   const below = (name: string): Promise<readonly string[]> =>
@@ -25,10 +25,10 @@ export function createStackReader(
 
   /** The statistics of a DRBD device omit the peer's requests. DRBD 8.4 counts them as `lo`, and its commands may block. */
   async function isWaiting(resource: string, minor: string): Promise<boolean> {
-    const text = await readTextOrEmpty(files, '/proc/drbd');
-    if (!text.startsWith('version: 9')) return new RegExp(`^ *${minor}: .*\\n.* lo:[1-9]`, 'm').test(text);
-    const found = await kernelStatus.of(resource);
-    if (found === undefined || 'problem' in found) return false;
+    const proc = await readProc(files);
+    if (!proc.isVersion9) return proc.isWaiting(minor);
+    const found = await drbd.recent(resource);
+    if (!isUp(found)) return false;
     return isClosing(found) || found.connections.some(({ isVerifying }) => isVerifying);
   }
 

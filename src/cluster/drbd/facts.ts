@@ -1,29 +1,27 @@
 /** Collects the facts for decision.ts from the kernel, the ledger and the peer's power state. */
-import type { DrbdResource, Millis } from '#src/base/ports.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
+
+import type { DrbdState, Millis } from '#src/base/ports.ts';
 import { lastFenceFacts, lastFenceTexts, repeatedFence } from '#src/cluster/ledger/records.ts';
 import { fencesItself, guardsDisks } from '#src/cluster/ledger/watchdog-terms.ts';
 import { peerGrace } from '#src/config/membership/peer-grace.ts';
 import type { NodeConfig } from '#src/config/model.ts';
+import { isUp } from '#src/drbd/condition.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { heardAs, MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
-import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
+import type { DrbdContext } from './context.ts';
 import type { DrbdFacts, PeerCopy } from './decision.ts';
 import type { DrbdNote } from './notes.ts';
 import { connectionTo } from './peer.ts';
 
-export interface DrbdFactsDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership'> {
-  readonly quorum: () => QuorumVerdict;
+export interface DrbdFactsDeps
+  extends Pick<
+    DrbdContext,
+    'clock' | 'config' | 'membership' | 'quorum' | 'isConfigured' | 'fencedAt' | 'hasTimedOut'
+  > {
   /** When the resource last connected to the peer, monotonic ms; undefined when this daemon has seen none. */
   readonly connectedSince: (resource: string, peer: NodeId) => Millis | undefined;
-  /** Whether the resource is in cluster.xml. A peer's watchdog protects only such resources. */
-  readonly isConfigured: (resource: string) => boolean;
-  /** See FenceTimes.of. */
-  readonly fencedAt: (node: NodeId) => Millis | undefined;
-  /** See QuorumController. */
-  readonly hasTimedOut: (node: NodeId) => boolean;
   /** See UseData.isChosen. */
   readonly isChosen: (resource: string) => boolean;
   /** ID of the last proof reported to DRBD for that resource and node. */
@@ -77,17 +75,12 @@ export function lastFence(ledger: Ledger, node: NodeId): LastFence {
 }
 
 /** `drbd` must have just been read. All other facts are read synchronously. */
-export function drbdFacts(
-  deps: DrbdFactsDeps,
-  call: DrbdCallFacts,
-  drbd: DrbdResource | { readonly problem: string } | undefined,
-): DrbdFacts {
+export function drbdFacts(deps: DrbdFactsDeps, call: DrbdCallFacts, drbd: DrbdState): DrbdFacts {
   const { note, peer, askedAt, liveSince, copy, power } = call;
   const membership = deps.membership();
   const { activeView } = membership.agreement;
   const isSure = membership.stallCheck.since === undefined && activeView !== undefined;
   const now = deps.clock.now();
-  const isSeen = drbd !== undefined && !('problem' in drbd);
   const { standing } = nodeRecord(committedLedger(membership.agreement), peer.id);
   const reading = power !== undefined && now - power.at < POWER_FRESH_MS ? power : undefined;
   // A coordinator of an earlier release would accept a fence by timeout. That would prove nothing, because no watchdog is
@@ -100,7 +93,7 @@ export function drbdFacts(
     resource: note.resource,
     chosen: deps.isChosen(note.resource),
     drbd,
-    connected: isSeen && connectionTo(drbd, note)?.state === 'Connected',
+    connected: isUp(drbd) && connectionTo(drbd, note)?.state === 'Connected',
     quorum: isSure ? deps.quorum() : undefined,
     isUnwritable: membership.agreement.disk.isUnwritable,
     peer: {
@@ -139,6 +132,7 @@ export function drbdProof(
   const membership = deps.membership();
   const ledger = committedLedger(membership.agreement);
   const { standing, incarnation, since, why, byTime } = nodeRecord(ledger, peer.id);
+  // A peer's watchdog protects only the resources in cluster.xml.
   const isGuarded = deps.isConfigured(note.resource) && guardsDisks(ledger, peer.id);
   const acceptsTimeout = isGuarded || !deps.isConfigured(note.resource);
   const isFenced = standing === 'fenced';

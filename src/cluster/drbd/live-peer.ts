@@ -2,28 +2,20 @@
  * Negotiates with a live member that DRBD has lost, so that no node has to be fenced: the peer outdates its copy, and this
  * node continues. If this node is cut off from its clients and the peer is not, the copy is left intact for a takeover.
  */
+
 import { type Millis, pause, waitAtMost } from '#src/base/ports.ts';
-import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
 import { canTakeOver, whyUnhealthy } from '#src/cluster/fencing/host-rank.ts';
 import { lacksCarrier } from '#src/cluster/ledger/network-records.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
 import type { DrbdCall, PeerReply } from './call.ts';
+import type { DrbdContext } from './context.ts';
 import type { CopyTracker } from './copy-tracker.ts';
 import type { PeerCopy } from './decision.ts';
 
-export interface LivePeerDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership'> {
-  readonly self: NodeId;
-  readonly ask: ClusterRpc['ask'];
-  /** Resolves with the evidence that this node is cut off. It is more recent than the ledger, whose updates a failed link delays. */
-  readonly cutOff: () => Promise<string | undefined>;
-  /** Tests the fence devices, so that the ledger shows which node could fence the other. */
-  readonly checkDevices: () => void;
-  readonly copies: Pick<CopyTracker, 'announceAlone' | 'isAnnounced' | 'whyStale'>;
-  /** Whether the resource is in cluster.xml. */
-  readonly isConfigured: (resource: string) => boolean;
+interface LivePeerDeps extends DrbdContext {
+  readonly copies: CopyTracker;
   /** See DrbdClaiming.mayYield. */
   readonly mayYield: () => boolean;
   /** See MissedCalls. */
@@ -32,7 +24,6 @@ export interface LivePeerDeps extends Pick<NodeContext, 'clock' | 'config' | 'me
   readonly abortMigrations: (resource: string, peer: Member) => void;
   /** Resolves when the disk of the state directory has responded to a write. */
   readonly probeStateDisk: () => Promise<void>;
-  readonly cancel: AbortSignal;
 }
 
 export interface LivePeer {
@@ -88,8 +79,8 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
     const sign = await deps.cutOff();
     const { agreement } = deps.membership();
     const facts = { config: config(), ledger: committedLedger(agreement), view: agreement.activeView };
-    const why = whyUnhealthy(facts, self, undefined, lacksCarrier) ?? sign;
-    if (why === undefined || !deps.mayYield() || !canTakeOver(facts, peer.id, self)) return undefined;
+    const why = whyUnhealthy(facts, self.id, undefined, lacksCarrier) ?? sign;
+    if (why === undefined || !deps.mayYield() || !canTakeOver(facts, peer.id, self.id)) return undefined;
     const reply = await deps.ask(peer, 'cut-off', {});
     if (reply instanceof Error) return silent(reply);
     return reply.sign === undefined ? { state: 'healthier', why } : undefined;

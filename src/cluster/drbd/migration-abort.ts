@@ -7,21 +7,12 @@
  * The target's QEMU has written nothing, so it exits without a flush. DRBD 8.4 starts a new data generation only when a
  * suspended node continues alone. The demoted target stays suspended until it reconnects, so there is no split brain.
  */
+
 import { type Millis, pause } from '#src/base/ports.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
-import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
-import type { LocalServices } from '#src/resources/node/local-types.ts';
-
-export interface MigrationAborterDeps extends Pick<NodeContext, 'clock' | 'log' | 'membership'> {
-  readonly self: NodeId;
-  readonly ask: ClusterRpc['ask'];
-  readonly local: Pick<LocalServices, 'breakOff' | 'control' | 'stop'>;
-  readonly known: () => readonly { readonly name: string; readonly service: string }[];
-  readonly cancel: AbortSignal;
-}
+import type { DrbdContext } from './context.ts';
 
 interface MigrationAborter {
   /** Aborts the migrations to the peer that use the resource. Must be repeated while the peer keeps its copy. */
@@ -34,13 +25,13 @@ interface MigrationAborter {
 const SWITCHOVER_MS: Millis = 500;
 const RETRY_MS: Millis = 3_000;
 
-export function createMigrationAborter(deps: MigrationAborterDeps): MigrationAborter {
+export function createMigrationAborter(deps: DrbdContext): MigrationAborter {
   const { clock, local, cancel } = deps;
   const aborting = new Set<string>();
 
   /** When the service's migration to the node began. Undefined if there is no such migration. */
   function migratingSince(service: string, target: NodeId): Millis | undefined {
-    const entry = serviceEntry(deps.membership().agreement.ledger, service);
+    const entry = serviceEntry(deps.ledger(), service);
     return entry?.state === 'migrating' && entry.migration?.to === target ? entry.since : undefined;
   }
 
@@ -74,7 +65,7 @@ export function createMigrationAborter(deps: MigrationAborterDeps): MigrationAbo
     },
     async discard({ service, since }) {
       const checked = await local.control(service, 'check-discard');
-      if (migratingSince(service, deps.self) !== since) return { objection: 'the migration has ended' };
+      if (migratingSince(service, deps.self.id) !== since) return { objection: 'the migration has ended' };
       const result = checked.ok ? await local.stop(service) : checked;
       return { objection: result.ok ? undefined : result.reason };
     },

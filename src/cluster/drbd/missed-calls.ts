@@ -2,24 +2,21 @@
  * Detects that DRBD needs a fence although its fence-peer handler has not contacted the daemon, for example because
  * SELinux prevents the handler from running. Only resources in cluster.xml are watched.
  */
-import type { Cancel, Drbd, DrbdResource, Millis } from '#src/base/ports.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
+
+import type { Cancel, DrbdResource, Millis } from '#src/base/ports.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ReplicaState } from '#src/config/agent.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
-import type { NodeId } from '#src/membership/types.ts';
+import { isClosing, isUp } from '#src/drbd/condition.ts';
 import type { DrbdCall } from './call.ts';
-import { isClosing, isFrozen } from './decision.ts';
-import type { DrbdStatusCache } from './kernel-status.ts';
+import type { DrbdContext } from './context.ts';
+import { isFrozen } from './decision.ts';
 import type { DrbdNote } from './notes.ts';
 import { connectionTo } from './peer.ts';
 import { needsProof } from './resume.ts';
 
-export interface MissedCallsDeps extends Pick<NodeContext, 'clock' | 'config'> {
-  readonly self: { readonly id: NodeId; readonly name: string };
-  readonly drbd: Drbd | undefined;
-  readonly kernelStatus: DrbdStatusCache;
+interface MissedCallsDeps extends DrbdContext {
   /** The calls for the resource that are not over. */
   readonly callsOf: (resource: string) => readonly DrbdCall[];
   /** Opens the call that the handler should have made. */
@@ -67,15 +64,15 @@ export function createMissedCalls(deps: MissedCallsDeps): MissedCalls {
         ...(peerId !== undefined && { peerId }),
       }));
     // DRBD 8.4 does not name its peer.
-    const hosts = (await deps.drbd?.hosts(resource)) ?? [];
+    const hosts = await deps.drbd.hosts(resource);
     const names = hosts.filter((host) => nodeOfHost(deps.config().nodes, host)?.id !== self.id);
     return names.length === 0 ? [] : [{ resource, names, address: '' }];
   }
 
   async function check(resource: string, hasOnePeer: boolean, isCurrent: () => boolean): Promise<void> {
     if (hasOnePeer && deps.callsOf(resource).length > 0) return;
-    const drbd = await deps.kernelStatus.of(resource);
-    if (drbd === undefined || 'problem' in drbd || !isFrozen(drbd) || isClosing(drbd)) return;
+    const drbd = await deps.drbd.recent(resource);
+    if (!isUp(drbd) || !isFrozen(drbd) || isClosing(drbd)) return;
     for (const note of await expectedCalls(drbd)) {
       const calls = deps.callsOf(resource);
       const isOpen = calls.some((call) => connectionTo(drbd, call.note) === connectionTo(drbd, note));

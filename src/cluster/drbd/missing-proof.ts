@@ -2,7 +2,7 @@
  * Reports the copies that DRBD refuses to promote because nothing proves that the absent peer of a pair is still off, as
  * after a restart of this daemon. The handler's call ends with each failed start, so its own wait is rarely visible.
  */
-import type { NodeContext } from '#src/cluster/base/context.ts';
+
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -11,21 +11,12 @@ import type { NodeConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import { confirmPeer } from './call.ts';
-import type { CopyTrackerDeps } from './copy-tracker.ts';
+import type { DrbdContext } from './context.ts';
 
-export interface MissingProofDeps
-  extends Pick<NodeContext, 'config' | 'membership'>,
-    Pick<CopyTrackerDeps, 'self' | 'known'> {
-  readonly needsProof: (resource: string, peer: NodeConfig) => boolean;
-}
-
-export function missingProofWaits({
-  self,
-  config,
-  membership,
-  known,
-  needsProof,
-}: MissingProofDeps): readonly Condition[] {
+export function missingProofWaits(
+  { self, config, membership, known }: DrbdContext,
+  needsProof: (resource: string, peer: NodeConfig) => boolean,
+): readonly Condition[] {
   const { ledger, activeView } = membership().agreement;
   const peer = partnerOf(config().nodes, self.id);
   if (peer === undefined || activeView === undefined) return [];

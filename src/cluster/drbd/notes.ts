@@ -66,6 +66,8 @@ export function createDrbdNotes(files: Files, directory: string, log: Log): Drbd
         await files.remove(`${directory}/${name}`).catch(() => undefined);
       }
       isRead = true;
+      // A host without DRBD needs no file.
+      if (own === undefined) last = JSON.stringify({ format: FORMAT, frozen: [], told: {} });
       const noted = Array.isArray(own?.['frozen']) ? (own['frozen'] as unknown[]) : [];
       return [...noted, ...left].flatMap(asNote);
     },

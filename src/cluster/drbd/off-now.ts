@@ -1,28 +1,17 @@
 /** Proves that a node is off at this moment, which `picket drbd use-data` requires of every disconnected peer. */
+
 import { repeatedFence } from '#src/cluster/ledger/records.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
-import type { Membership } from '#src/membership/membership.ts';
 import { heardAs } from '#src/membership/peer-machine.ts';
 import type { NodeRecord } from '#src/membership/types.ts';
-
-export interface OffNowDeps {
-  readonly membership: () => Membership;
-  /** Returns proof that the node is powered off; undefined if it is on or its state is unknown. */
-  readonly powerOff: (node: NodeConfig, cancel: AbortSignal) => Promise<string | undefined>;
-  /** Whether a fence device reports that the node is powered on. */
-  readonly hasPower: (node: NodeConfig) => Promise<boolean>;
-}
+import type { DrbdContext } from './context.ts';
 
 /** Returns the proof as text, or undefined if the node may be powered on. */
-export async function whyOff(
-  deps: OffNowDeps,
-  node: NodeConfig,
-  cancel: AbortSignal,
-): Promise<string | undefined> {
+export async function whyOff(deps: DrbdContext, node: NodeConfig): Promise<string | undefined> {
   const isHeard = (): boolean => heardAs(deps.membership().peer(node.id)) !== undefined;
   if (isHeard()) return undefined;
-  const off = await deps.powerOff(node, cancel);
+  const off = await deps.powerOff(node);
   if (off !== undefined) return isHeard() ? undefined : off;
   // The ledger record may predate the node's last boot, so it is used only if no device reports a power state.
   const recorded = (): NodeRecord => nodeRecord(committedLedger(deps.membership().agreement), node.id);

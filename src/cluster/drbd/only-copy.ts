@@ -2,19 +2,18 @@
  * Records the local copy of a resource that was created without its peer. Unlike `picket drbd use-data`, this requires no
  * proof that the peer is off, because the peer has no copy that it could use.
  */
+
 import type { CommandResult, DrbdUseDataCommand } from '#src/api/types/commands.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { findNode } from '#src/config/node-names.ts';
+import type { DrbdContext } from './context.ts';
+import type { CopyTracker } from './copy-tracker.ts';
 import { hasAllData } from './decision.ts';
-import { NOT_STORED, type UseDataDeps } from './use-data.ts';
-
-interface OnlyCopyDeps extends Pick<UseDataDeps, 'self' | 'config' | 'drbd' | 'copies' | 'quorum'> {
-  /** Whether the resource is in cluster.xml. */
-  readonly isConfigured: (resource: string) => boolean;
-}
+import { NOT_STORED } from './use-data.ts';
 
 export async function recordOnlyCopy(
-  { self, config, drbd, copies, quorum, isConfigured }: OnlyCopyDeps,
+  { self, config, drbd, quorum, isConfigured }: DrbdContext,
+  copies: CopyTracker,
   { resource, node, who, dryRun, missingOn = '' }: DrbdUseDataCommand,
 ): Promise<CommandResult> {
   if (findNode(config().nodes, node)?.id !== self.id)
@@ -22,12 +21,11 @@ export async function recordOnlyCopy(
   const peer = findNode(config().nodes, missingOn);
   if (peer === undefined || peer.id === self.id)
     return result('INVAL', `${missingOn} is not a peer of ${self.name} in cluster.xml`);
-  const seen = (await drbd?.query()) ?? { problem: 'this host has no DRBD' };
-  if ('problem' in seen) return result('FAIL', seen.problem);
+  const found = await drbd.fresh(resource);
+  if (found !== undefined && 'problem' in found) return result('FAIL', found.problem);
   // A resource that a service uses may have a newer copy on the peer (S6).
   if (isConfigured(resource))
     return result('FAIL', `DRBD ${resource} is not new, because it is already in cluster.xml`);
-  const found = seen.find(({ name }) => name === resource);
   if (found === undefined || !hasAllData(found))
     return result('FAIL', `${self.name} has no up-to-date copy of DRBD ${resource}`);
   if (found.connections.some(({ state }) => state === 'Connected'))

@@ -1,21 +1,13 @@
 /** The open calls of DRBD's fence-peer handler. They are saved, so that the next daemon can continue them. */
+
 import type { DrbdPeerHints } from '#src/api/types/commands.ts';
-import type { Drbd } from '#src/base/ports.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import type { NodeId } from '#src/membership/types.ts';
 import { type DrbdCall, drbdCallKey, forgetPeerCopy, newDrbdCall, noteFences } from './call.ts';
+import type { DrbdContext } from './context.ts';
 import { proofKey } from './facts.ts';
 import type { DrbdNote, DrbdNotes } from './notes.ts';
 import { findDrbdPeer } from './peer.ts';
-
-export interface OpenCallsDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership' | 'emit'> {
-  readonly self: { readonly id: NodeId };
-  readonly drbd: Drbd | undefined;
-  /** Called when the node may be failing, so that its fence devices are checked in advance. */
-  readonly suspect: (node: NodeId) => void;
-}
 
 export interface OpenCalls {
   all(): readonly DrbdCall[];
@@ -35,7 +27,7 @@ export interface OpenCalls {
   save(): Promise<void>;
 }
 
-export function createOpenCalls(deps: OpenCallsDeps, notes: DrbdNotes): OpenCalls {
+export function createOpenCalls(deps: DrbdContext, notes: DrbdNotes): OpenCalls {
   const { clock, config, membership } = deps;
   const calls = new Map<string, DrbdCall>();
 
@@ -85,7 +77,6 @@ export function createOpenCalls(deps: OpenCallsDeps, notes: DrbdNotes): OpenCall
       deps.emit({ name, node: nameOf(call), message: `DRBD ${call.note.resource} ${text}`, data });
     },
     async save() {
-      if (deps.drbd === undefined) return;
       // The next daemon detects the missed calls itself.
       const open = [...calls.values()].filter(({ state, isMissed }) => state !== 'over' && !isMissed);
       await notes.write(open.map(({ note }) => note));

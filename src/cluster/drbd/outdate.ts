@@ -5,15 +5,15 @@
  * On a hung disk, that command would never return, and would block all other DRBD commands on this host. Such a copy is
  * barred in the ledger instead (stalled-copies.ts), and reported as detached.
  */
-import type { Drbd, DrbdResource } from '#src/base/ports.ts';
+
+import type { DrbdModel, DrbdResource } from '#src/base/ports.ts';
 import type { OutdateResult } from '#src/cluster/base/call-schemas.ts';
+import { isClosing } from '#src/drbd/condition.ts';
 import { createSlots } from '#src/resources/node/slots.ts';
-import { isClosing, isFrozen } from './decision.ts';
+import { isFrozen } from './decision.ts';
 
 export interface OutdaterDeps {
-  readonly drbd:
-    | (Pick<Drbd, 'outdate'> & { query(names: readonly string[]): ReturnType<Drbd['query']> })
-    | undefined;
+  readonly drbd: Pick<DrbdModel, 'outdate' | 'freshOrClosing'>;
   /** Why the copy must not be outdated, although it is not in use. */
   readonly objection: (resource: string) => string | undefined;
   /** Whether the disk is known to hang or to be extremely slow. */
@@ -36,7 +36,7 @@ export function createOutdater({ drbd, objection, isStalled, bar }: OutdaterDeps
   const slots = createSlots(() => CONCURRENCY);
 
   async function inspect(names: readonly string[]): Promise<readonly (OutdateResult | undefined)[]> {
-    const found = (await drbd?.query(names)) ?? { problem: 'DRBD is not available' };
+    const found = await drbd.freshOrClosing(names);
     if ('problem' in found)
       return names.map(() => refusal(`cannot query DRBD (${found.problem})`, found.silent));
     const blocker = found.find((one) => requiresFence(one, names.includes(one.name)));
@@ -65,7 +65,7 @@ export function createOutdater({ drbd, objection, isStalled, bar }: OutdaterDeps
   async function outdate(name: string): Promise<OutdateResult | undefined> {
     const release = await slots.acquire();
     const why = objection(name);
-    const failure = why === undefined ? await drbd?.outdate(name) : undefined;
+    const failure = why === undefined ? await drbd.outdate(name) : undefined;
     release();
     if (why !== undefined) return refusal(why);
     return failure && refusal(`cannot outdate its copy (${failure.reason})`);

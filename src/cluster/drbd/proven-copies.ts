@@ -1,34 +1,41 @@
 /** Makes a Consistent copy UpToDate without an operator, once it is proven to be current and its peer is fenced. */
-import type { Millis } from '#src/base/ports.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
-import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
+import type { Cancel, Millis } from '#src/base/ports.ts';
+import { createTask, type Monitor } from '#src/cluster/base/monitor.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
-import type { CopyTracker, CopyTrackerDeps } from './copy-tracker.ts';
-import type { SurvivalKeeper } from './survival.ts';
+import { partnerOf } from '#src/config/membership/pair.ts';
+import type { DrbdContext } from './context.ts';
+import type { CopyTracker } from './copy-tracker.ts';
+import { type SurvivalKeeper, silenceLimit } from './survival.ts';
 import type { UseData } from './use-data.ts';
 
-interface ProvenCopiesDeps
-  extends Pick<NodeContext, 'clock' | 'log' | 'emit' | 'membership'>,
-    Pick<CopyTrackerDeps, 'self' | 'known'> {
-  readonly survival: Pick<SurvivalKeeper, 'follow' | 'proven'>;
-  readonly copies: Pick<CopyTracker, 'whyStale' | 'announceAlone' | 'endAlone'>;
-  readonly choice: Pick<UseData, 'isChosen' | 'accept'>;
+interface ProvenCopiesDeps extends DrbdContext {
+  readonly survival: SurvivalKeeper;
+  readonly copies: CopyTracker;
+  readonly choice: UseData;
   /** Whether the fence-peer handler would get a proof that the peer is off. */
   readonly isPeerOff: (resource: string) => boolean;
 }
 
+/** The proofs depend on time and on the witness's replies, so they are reevaluated while the peer is gone. */
 const EVERY_MS: Millis = 500;
 const RETRY_MS: Millis = 20_000;
 
-export function createProvenCopies(deps: ProvenCopiesDeps): Loop {
-  const { self, clock, survival, copies, choice } = deps;
+export function createProvenCopies(
+  deps: ProvenCopiesDeps,
+): Required<Pick<Monitor, 'start' | 'follow' | 'heard' | 'stop'>> {
+  const { self, clock, config, survival, copies, choice } = deps;
   const retryAt = new Map<string, Millis>();
+  let cancelSilence: Cancel = () => {};
+  const task = createTask(clock, () => {
+    const isSettled = survival.follow();
+    for (const resource of survival.proven()) if (isDue(resource)) void accept(resource);
+    return isSettled ? undefined : EVERY_MS;
+  });
 
   function isDue(resource: string): boolean {
     const found = deps.known().find(({ name }) => name === resource);
     if (found?.replica?.upToDate !== false || choice.isChosen(resource)) return false;
-    if (clock.now() < (retryAt.get(resource) ?? 0)) return false;
-    if (isUnmanaged(deps.membership().agreement.ledger, found.service)) return false;
+    if (clock.now() < (retryAt.get(resource) ?? 0) || isUnmanaged(deps.ledger(), found.service)) return false;
     return copies.whyStale(resource) === undefined && deps.isPeerOff(resource);
   }
 
@@ -42,9 +49,22 @@ export function createProvenCopies(deps: ProvenCopiesDeps): Loop {
     deps.emit({ name: 'drbd.data-proven', node: self.name, message, data: { resource } });
   }
 
-  return createLoop(clock, () => {
-    survival.follow();
-    for (const resource of survival.proven()) if (isDue(resource)) void accept(resource);
-    return EVERY_MS;
-  });
+  function follow(): void {
+    if (!survival.follow()) task.resume();
+  }
+
+  return {
+    start: task.start,
+    follow,
+    heard({ sender }) {
+      if (config().quorum.witness === undefined || deps.known().length === 0) return;
+      if (sender !== partnerOf(config().nodes, self.id)?.id) return;
+      cancelSilence();
+      cancelSilence = clock.after(silenceLimit(config()) + 10, follow);
+    },
+    stop() {
+      cancelSilence();
+      task.stop();
+    },
+  };
 }

@@ -2,19 +2,17 @@
  * Gives up copies whose disk cannot store DRBD's Outdated mark. This node's record in the ledger bars such a copy, and the
  * mark follows as soon as the disk responds.
  */
-import { type Clock, type Drbd, type Millis, pause } from '#src/base/ports.ts';
-import type { ReplicaState } from '#src/config/agent.ts';
-import { rivalOf } from './copy-rules.ts';
-import type { CopyTracker, CopyTrackerDeps } from './copy-tracker.ts';
 
-interface StalledCopiesDeps extends Pick<CopyTrackerDeps, 'known'> {
-  readonly clock: Clock;
-  readonly drbd: Pick<Drbd, 'query'> | undefined;
-  readonly copies: Pick<CopyTracker, 'bar' | 'copiesOf' | 'follow' | 'isAhead'>;
-  readonly refreshKnown: () => void;
+import { type Millis, pause } from '#src/base/ports.ts';
+import type { ReplicaState } from '#src/config/agent.ts';
+import type { DrbdContext } from './context.ts';
+import { rivalOf } from './copy-rules.ts';
+import type { CopyTracker } from './copy-tracker.ts';
+
+interface StalledCopiesDeps extends DrbdContext {
+  readonly copies: CopyTracker;
   readonly isStalled: (resource: string) => boolean;
   readonly outdate: (resources: readonly string[]) => Promise<unknown>;
-  readonly cancel: AbortSignal;
 }
 
 export interface StalledCopies extends Pick<CopyTracker, 'bar' | 'follow'> {
@@ -48,8 +46,8 @@ export function createStalledCopies(deps: StalledCopiesDeps): StalledCopies {
   /** DRBD can reconnect before the loss is observed. */
   async function detectReconnections(): Promise<void> {
     const askedAt = clock.now();
-    const found = await deps.drbd?.query();
-    if (found === undefined || 'problem' in found || cancel.aborted) return;
+    const found = await deps.drbd.freshStatus();
+    if ('problem' in found || cancel.aborted) return;
     for (const { name, connections } of found)
       if (connections[0]?.state === 'Connected' && (lostAt.get(name) ?? 0) < askedAt) lostAt.delete(name);
     copies.follow();
@@ -78,7 +76,7 @@ export function createStalledCopies(deps: StalledCopiesDeps): StalledCopies {
     bar(resource) {
       if (appearsConnected(resource)) {
         // DRBD sends no events while its worker thread waits for the disk.
-        deps.refreshKnown();
+        deps.drbd.refresh();
         lostAt.set(resource, clock.now());
         follow();
       }

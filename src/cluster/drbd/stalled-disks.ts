@@ -3,53 +3,37 @@
  * migrate as after a disk failure. A hung disk could only be detached by force, after which the kernel panics if a request
  * still completes (drbd_request_endio). Its guests can neither migrate nor be killed, so this node requests its own fence.
  */
-import { type Drbd, type Files, type Millis, readTextOrEmpty } from '#src/base/ports.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
-import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
+
+import { type Millis, readTextOrEmpty } from '#src/base/ports.ts';
 import { unfenceable } from '#src/cluster/ledger/device-records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Unready } from '#src/config/agent.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
-import type { NodeId } from '#src/membership/types.ts';
-import type { KnownPrerequisite } from '#src/resources/node/local-types.ts';
+import type { KnownPrerequisite as Known } from '#src/resources/node/local-types.ts';
 import type { DrbdClaiming } from './claim-requests.ts';
+import type { DrbdContext } from './context.ts';
 import type { CopyTracker } from './copy-tracker.ts';
 import {
   type Activities,
   type DiskStack,
   isSuspect,
+  pathsOf,
   SAMPLE_MS,
   type Stall,
   sampleDisks,
   stallOf,
 } from './disk-activity.ts';
 import { createStackReader } from './disk-stacks.ts';
-import type { DrbdStatusCache } from './kernel-status.ts';
 import { mayDetach, resetObstacle, type StallFacts } from './stall-rules.ts';
 import { endStalledVerifications } from './stalled-verifications.ts';
 
-type Known = KnownPrerequisite & { readonly name: string };
-
-export interface StalledDisksDeps
-  extends Pick<NodeContext, 'clock' | 'config' | 'membership' | 'log'>,
-    Pick<StallFacts, 'isGuest'> {
-  readonly self: { readonly id: NodeId; readonly name: string };
-  readonly drbd: Pick<Drbd, 'minors' | 'detach' | 'resetConnection'> | undefined;
-  readonly files: Files;
-  readonly kernelStatus: DrbdStatusCache;
-  readonly known: () => readonly Known[];
-  readonly copies: Pick<CopyTracker, 'isAhead' | 'unready'>;
-  readonly claiming: Pick<DrbdClaiming, 'yield' | 'mayYield'>;
-  readonly stallsChanged: () => void;
-}
-
-export interface StalledDisks
-  extends Required<Pick<Monitor, 'start' | 'stop' | 'warnings'>>,
-    Pick<CopyTracker, 'unready'> {
-  isStalled(resource: string): boolean;
+export interface StalledDisks {
+  /** Must be called every SAMPLE_MS. */
+  sample(): Promise<void>;
+  stallOf(resource: string): Stall | undefined;
+  warnings(): readonly Condition[];
 }
 
 /** SCSI and NVMe time out a command after 30 s, and the reset of a controller can take another minute. */
@@ -57,9 +41,12 @@ const RESET_AFTER_MS: Millis = 120_000;
 /** The time for the peer to publish a stall of its own, which may have the same cause. */
 const PEER_REPORT_MS: Millis = 15_000;
 
-export function createStalledDisks(deps: StalledDisksDeps): StalledDisks {
-  const { self, clock, drbd, files, known, copies, claiming } = deps;
-  const loop = createLoop(clock, round, SAMPLE_MS);
+export function createStalledDisks(
+  deps: DrbdContext,
+  copies: CopyTracker,
+  claiming: DrbdClaiming,
+): StalledDisks {
+  const { self, drbd, files, known, cancel } = deps;
   let activities: Activities = new Map();
   let readStacks: ReturnType<typeof createStackReader> | undefined;
   let stalls: ReadonlyMap<string, Stall> = new Map();
@@ -88,14 +75,14 @@ export function createStalledDisks(deps: StalledDisksDeps): StalledDisks {
   }
 
   function hungInUse(): readonly Known[] {
-    const local = servicesOn(self.id, deps.config(), deps.membership().agreement.ledger);
+    const local = servicesOn(self.id, deps.config(), deps.ledger());
     return affected('hung').filter(({ service }) => local.some(({ id }) => id === service));
   }
 
   /** While all disks work, the result is empty, and no program runs. */
   async function suspectStacks(): Promise<ReadonlyMap<string, readonly DiskStack[]>> {
-    const isNeeded = drbd !== undefined && [...activities.values()].some(isSuspect);
-    readStacks = isNeeded ? (readStacks ?? createStackReader(drbd, files, deps.kernelStatus)) : undefined;
+    const isNeeded = [...activities.values()].some(isSuspect);
+    readStacks = isNeeded ? (readStacks ?? createStackReader(drbd, files)) : undefined;
     const stacks = new Map<string, readonly DiskStack[]>();
     if (readStacks !== undefined) for (const { name } of known()) stacks.set(name, await readStacks(name));
     return stacks;
@@ -114,20 +101,20 @@ export function createStalledDisks(deps: StalledDisksDeps): StalledDisks {
       const stall = stalls.get(name);
       const users = known().filter((one) => one.name === name);
       const isSafe = users.every(({ service, replica }) => replica?.connected && mayDetach(facts(), service));
-      if (loop.stopped.aborted || stall?.fault !== 'slow' || !isSafe) continue;
+      if (cancel.aborted || stall?.fault !== 'slow' || !isSafe) continue;
       deps.log.warn({ resource: name, disks: stall.disks }, 'detaching an extremely slow disk from DRBD');
-      const failure = await drbd?.detach(name);
+      const failure = await drbd.detach(name);
       if (failure === undefined) detached.set(name, stall);
       else deps.log.warn({ resource: name, error: failure.reason }, 'cannot detach the disk');
     }
     isDetaching = false;
   }
 
-  async function round(): Promise<Millis> {
+  async function sample(): Promise<void> {
     const diskstats = known().length === 0 ? '' : await readTextOrEmpty(files, '/proc/diskstats');
     activities = sampleDisks(diskstats, activities);
     const stacks = await suspectStacks();
-    if (loop.stopped.aborted) return SAMPLE_MS;
+    if (cancel.aborted) return;
     const all = [...stacks.values()].flat();
     const before = stalls;
     stalls = new Map(
@@ -138,10 +125,7 @@ export function createStalledDisks(deps: StalledDisksDeps): StalledDisks {
     for (const name of detached.keys())
       if (before.size === 0 && !known().some((one) => one.name === name && one.replica === undefined))
         detached.delete(name);
-    if (before.size + stalls.size === 0) {
-      await endStalledVerifications(deps);
-      return SAMPLE_MS;
-    }
+    if (before.size + stalls.size === 0) return endStalledVerifications(deps);
     deps.stallsChanged();
     slowFor = affected('slow').length > 0 ? slowFor + SAMPLE_MS : 0;
     if (slowFor > PEER_REPORT_MS && !isDetaching) void detachSlowDisks();
@@ -150,7 +134,6 @@ export function createStalledDisks(deps: StalledDisksDeps): StalledDisks {
     );
     if (needsReset && claiming.mayYield() && resetObstacle(facts()) === undefined)
       claiming.yield('hung-disk');
-    return SAMPLE_MS;
   }
 
   function hungWarning(disks: string): Condition {
@@ -161,7 +144,7 @@ export function createStalledDisks(deps: StalledDisksDeps): StalledDisks {
       disks,
       services,
       lacksData: lacksData === true,
-      unfenceable: unfenceable(deps.config().nodes, deps.membership().agreement.ledger),
+      unfenceable: unfenceable(deps.config().nodes, deps.ledger()),
       after: RESET_AFTER_MS,
       obstacle: why ?? (claiming.mayYield() ? undefined : 'its fence has failed'),
       survivor: survivor === undefined ? undefined : nameOfNode(deps.config().nodes, survivor),
@@ -169,18 +152,8 @@ export function createStalledDisks(deps: StalledDisksDeps): StalledDisks {
   }
 
   return {
-    start: loop.start,
-    stop: loop.stop,
-    isStalled: (resource) => stalls.has(resource),
-    unready() {
-      if (stalls.size === 0) return copies.unready();
-      const restricted = new Map(copies.unready());
-      for (const { service, name } of known()) {
-        const [found, stall] = [restricted.get(service), stalls.get(name)];
-        if (found && stall) restricted.set(service, { ...found, ...restriction(name, stall) });
-      }
-      return restricted;
-    },
+    sample,
+    stallOf: (resource) => stalls.get(resource),
     warnings() {
       const { hung, slow } = Object.groupBy([...stalls.values(), ...detached.values()], ({ fault }) => fault);
       const isDetached = detached.size > 0;
@@ -190,17 +163,4 @@ export function createStalledDisks(deps: StalledDisksDeps): StalledDisks {
       ];
     },
   };
-}
-
-/** A service may still start on a slow disk, which is better than staying down. */
-function restriction(resource: string, stall: Stall): Unready {
-  const { fault } = stall;
-  const why = `the data disk ${pathsOf([stall])} ${fault === 'hung' ? 'hangs' : 'is extremely slow'}`;
-  return { ...(fault === 'hung' && { start: why }), move: why, copy: { resource, fault } };
-}
-
-function pathsOf(stalls: readonly Stall[]): string {
-  return [...new Set(stalls.flatMap(({ disks }) => disks.map((disk) => `/dev/${disk}`)))]
-    .toSorted()
-    .join(', ');
 }

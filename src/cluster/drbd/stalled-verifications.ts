@@ -2,34 +2,28 @@
  * Ends an online verification that waits for the hung disk of a Secondary. The Primary keeps an extent locked until the peer
  * has read it (got_OVResult). A write to that extent is not sent, and `ko-count` limits only the requests that were sent.
  */
-import type { Drbd, DrbdResource } from '#src/base/ports.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
+
+import type { DrbdResource } from '#src/base/ports.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { prerequisiteRecordOf, unreadyBy } from '#src/cluster/ledger/prerequisite-records.ts';
-import type { CopyTrackerDeps } from './copy-tracker.ts';
+import type { DrbdContext } from './context.ts';
 import { hasAllData } from './decision.ts';
-import type { DrbdStatusCache } from './kernel-status.ts';
-
-interface Deps extends Pick<NodeContext, 'membership' | 'log'>, Pick<CopyTrackerDeps, 'self' | 'known'> {
-  readonly drbd: Pick<Drbd, 'resetConnection'> | undefined;
-  readonly kernelStatus: DrbdStatusCache;
-}
 
 /** Call this only while the local disks work, because the disconnection waits for them. */
-export async function endStalledVerifications(deps: Deps): Promise<void> {
-  const { drbd, kernelStatus, log } = deps;
+export async function endStalledVerifications(deps: DrbdContext): Promise<void> {
+  const { drbd, log } = deps;
   for (const resource of hungOnPeers(deps)) {
-    const found = await kernelStatus.of(resource);
+    const found = await drbd.recent(resource);
     if (found !== undefined && 'problem' in found) return;
     if (found === undefined || !verifiesSecondary(found)) continue;
     log.warn({ resource }, "aborting a DRBD verification, because the peer's disk hangs");
-    const failure = await drbd?.resetConnection(resource);
+    const failure = await drbd.resetConnection(resource);
     if (failure !== undefined)
       log.warn({ resource, error: failure.reason }, 'cannot reset the DRBD connection');
   }
 }
 
-function hungOnPeers({ self, known, membership }: Deps): ReadonlySet<string> {
+function hungOnPeers({ self, known, membership }: DrbdContext): ReadonlySet<string> {
   const { activeView, ledger } = membership().agreement;
   const inUse = known().filter(({ replica }) => replica?.writable && replica.connected);
   const hung = (activeView?.members ?? []).flatMap(({ id, incarnation }) => {

@@ -2,19 +2,18 @@
  * Keeps the record of survival-rules.ts in a file. The ledger cannot hold it, because a node that has lost its peer and
  * the witness may be reset before it has formed another view.
  */
+
 import { sameJson } from '#src/base/json.ts';
-import type { Drbd, Files } from '#src/base/ports.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { isWitnessedPair, mayBeWaived, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { partnerOf } from '#src/config/membership/pair.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import type { WitnessClient } from '#src/membership/witness-client.ts';
 import { readStored, writeStored } from '#src/wire/stored.ts';
-import type { CopyTracker, CopyTrackerDeps } from './copy-tracker.ts';
-import type { OffNowDeps } from './off-now.ts';
+import type { DrbdContext } from './context.ts';
+import type { CopyTracker } from './copy-tracker.ts';
 import {
   hasOutlivedPeer,
   nextSurvival,
@@ -24,23 +23,10 @@ import {
   type SurvivalFacts,
 } from './survival-rules.ts';
 
-export interface SurvivalDeps
-  extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership'>,
-    Pick<CopyTrackerDeps, 'self' | 'boot' | 'known'>,
-    Pick<OffNowDeps, 'hasPower'>,
-    Pick<WitnessClient, 'formerHolders'> {
-  readonly power: () => Pick<PowerUp, 'booting' | 'runsNothing'>;
-  readonly drbd: Drbd | undefined;
-  readonly files: Files;
-  /** File in the state directory; undefined if nothing is stored. */
-  readonly survivalPath: string | undefined;
-  readonly copies: Pick<CopyTracker, 'whyStale'>;
-}
-
 export interface SurvivalKeeper {
   load(): Promise<void>;
-  /** Call this when a copy or the ledger has changed, and periodically. */
-  follow(): void;
+  /** Call this after a change of a copy, the ledger or the peer's silence. Must be repeated until it returns true. */
+  follow(): boolean;
   /** The resources whose local copy has every acknowledged write, even if DRBD reports only Consistent. */
   proven(): readonly string[];
   /**
@@ -53,9 +39,13 @@ export interface SurvivalKeeper {
 const NAME = 'picket-survival';
 const FORMAT = 1;
 
-export function createSurvivalKeeper(deps: SurvivalDeps): SurvivalKeeper {
+export function silenceLimit({ heartbeat }: ClusterConfig): Millis {
+  return (MISSED_KEEPALIVES + 1) * heartbeat.keepalive;
+}
+
+export function createSurvivalKeeper(deps: DrbdContext, tracker: CopyTracker): SurvivalKeeper {
   const { self, boot, clock, config, membership, known, files, survivalPath: path } = deps;
-  const role = (): SurvivalFacts['role'] => witnessRole(membership().agreement.ledger);
+  const role = (): SurvivalFacts['role'] => witnessRole(deps.ledger());
   const peerId = (): NodeId => partnerOf(config().nodes, self.id)?.id ?? self.id;
   const startedAt = clock.now();
   let record: Survival | undefined;
@@ -66,10 +56,9 @@ export function createSurvivalKeeper(deps: SurvivalDeps): SurvivalKeeper {
   let wasPeerOn = false;
 
   function peerState(): SurvivalFacts['peer'] {
-    if (nodeRecord(membership().agreement.ledger, peerId()).standing === 'fenced') return 'gone';
+    if (nodeRecord(deps.ledger(), peerId()).standing === 'fenced') return 'gone';
     const silentFor = membership().peer(peerId())?.silentFor;
-    const limit = (MISSED_KEEPALIVES + 1) * config().heartbeat.keepalive;
-    if ((silentFor ?? clock.now() - startedAt) > limit) return 'gone';
+    if ((silentFor ?? clock.now() - startedAt) > silenceLimit(config())) return 'gone';
     return silentFor === undefined ? 'unknown' : 'present';
   }
 
@@ -79,7 +68,7 @@ export function createSurvivalKeeper(deps: SurvivalDeps): SurvivalKeeper {
         name,
         replica,
         isConnected: replica?.connected === true || connected.includes(name),
-        isStale: deps.copies.whyStale(name) !== undefined,
+        isStale: tracker.whyStale(name) !== undefined,
       }));
     const next = isWitnessedPair(config())
       ? nextSurvival(record, { role: role(), boot, peer: peerState(), copies })
@@ -107,7 +96,7 @@ export function createSurvivalKeeper(deps: SurvivalDeps): SurvivalKeeper {
   /** The agent reports no state for a resource without a disk, but its peer can write once they are connected. */
   async function checkDiskless(): Promise<void> {
     isQuerying = true;
-    const seen = (await deps.drbd?.query()) ?? [];
+    const seen = await deps.drbd.freshStatus();
     isQuerying = false;
     if ('problem' in seen) return;
     const connected = seen.filter(({ connections }) =>
@@ -126,12 +115,16 @@ export function createSurvivalKeeper(deps: SurvivalDeps): SurvivalKeeper {
       isLoaded = true;
     },
     follow() {
-      if (!isLoaded) return;
+      if (!isLoaded) return true;
       update([]);
-      if (record === undefined || isQuerying) return;
+      const mayOutlive = known().length > 0 && peerId() !== self.id && peerState() !== 'present';
+      if (record === undefined) return stored === undefined && !mayOutlive;
       const { current } = record;
-      if (known().some(({ name, replica, mayBeUp }) => mayBeUp && !replica && current.includes(name)))
-        void checkDiskless();
+      const isDiskless = known().some(
+        ({ name, replica, mayBeUp }) => mayBeUp && !replica && current.includes(name),
+      );
+      if (isDiskless && !isQuerying) void checkDiskless();
+      return false;
     },
     proven() {
       const view = membership().agreement.activeView;

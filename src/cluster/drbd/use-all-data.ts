@@ -3,13 +3,10 @@
  * step: it fences them or records the operator's confirmation, and then chooses this node's copy of every waiting disk.
  * A confirmation also replaces the missing votes.
  */
+
 import type { CommandResult, DrbdUseAllDataCommand } from '#src/api/types/commands.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
-import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
-import type { Waiver } from '#src/cluster/commands/waiver.ts';
-import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
 import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
 import { deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { awaitsFence, lastFenceFacts, serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -26,25 +23,17 @@ import type { NodeConfig } from '#src/config/model.ts';
 import { findNode, nameOfNode } from '#src/config/node-names.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import { lostAmong, nodeRecord } from '#src/membership/ledger.ts';
-import type { QuorumVerdict } from '#src/membership/quorum.ts';
-import type { NodeId } from '#src/membership/types.ts';
-import type { KnownPrerequisite } from '#src/resources/node/local-types.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
+import type { DrbdContext } from './context.ts';
 import { isMissing, isPeerMissing } from './copy-rules.ts';
 import type { CopyTracker } from './copy-tracker.ts';
 import { type CopyHistory, decidingFacts } from './deciding-facts.ts';
 import type { UseData } from './use-data.ts';
 
-export interface UseAllDataDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership'> {
-  readonly self: { readonly id: NodeId; readonly name: string };
-  readonly known: () => readonly (KnownPrerequisite & { readonly name: string })[];
-  readonly copies: Pick<CopyTracker, 'copiesOf' | 'whyStale' | 'isAhead' | 'warnings'>;
+interface UseAllDataDeps extends DrbdContext {
+  readonly copies: CopyTracker;
   readonly choice: () => UseData;
   readonly lastInSync: (resource: string) => Millis | undefined;
-  readonly quorum: () => QuorumVerdict;
-  readonly operators: () => Pick<NodeCommands, 'fence' | 'confirmDown'>;
-  readonly waiver: () => Waiver;
-  readonly power: () => Pick<PowerUp, 'reading' | 'isExpected'>;
 }
 
 export interface UseAllData {
@@ -60,8 +49,7 @@ const POLL_MS: Millis = 250;
 const RISK = 'Otherwise both nodes could start the services';
 
 export function createUseAllData(deps: UseAllDataDeps): UseAllData {
-  const { self, config, membership, copies, clock } = deps;
-  const ledger = (): ReturnType<NodeContext['ledger']> => membership().agreement.ledger;
+  const { self, config, membership, copies, clock, ledger } = deps;
   const startedAt = clock.now();
 
   /** The resources whose local copy is complete, but may not be used without its missing peer. */

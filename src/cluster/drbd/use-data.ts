@@ -2,19 +2,20 @@
  * An operator's decision to use this node's copy of a resource, although the missing peer may have newer data.
  * The decision is stored in the ledger before DRBD acts on it, so the other copy is never used again without a resync.
  */
+
 import type { CommandResult, DrbdUseDataCommand } from '#src/api/types/commands.ts';
-import { type Drbd, type DrbdConnection, type DrbdResource, type Millis, pause } from '#src/base/ports.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
+import { type DrbdConnection, type DrbdResource, type Millis, pause } from '#src/base/ports.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { listed } from '#src/conditions/format.ts';
-import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
-import { nodeOfHost } from '#src/config/node-names.ts';
-import type { QuorumVerdict } from '#src/membership/quorum.ts';
+import type { NodeConfig } from '#src/config/model.ts';
+import { findNode, nodeOfHost } from '#src/config/node-names.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import type { DrbdContext } from './context.ts';
 import { missingDiskRemedy } from './copy-rules.ts';
 import type { CopyTracker } from './copy-tracker.ts';
 import { hasAllData, isComplete } from './decision.ts';
 import type { MissedCalls } from './missed-calls.ts';
+import { whyOff } from './off-now.ts';
 import { findDrbdPeer } from './peer.ts';
 
 type WhyOff = (node: NodeConfig) => Promise<string | undefined>;
@@ -25,14 +26,8 @@ interface Candidate {
   readonly facts: string;
 }
 
-export interface UseDataDeps extends Pick<NodeContext, 'clock' | 'emit'> {
-  readonly self: { readonly id: NodeId; readonly name: string };
-  readonly config: () => Pick<ClusterConfig, 'nodes'>;
-  readonly drbd: Drbd | undefined;
-  /** Returns proof that the node is off, or undefined if it may be powered on. */
-  readonly whyOff: WhyOff;
-  readonly copies: Pick<CopyTracker, 'choose' | 'withdraw' | 'whyStale'>;
-  readonly quorum: () => QuorumVerdict;
+interface UseDataDeps extends DrbdContext {
+  readonly copies: CopyTracker;
   /** Describes what is known about the copies of the resource, and what a decision would lose. */
   readonly history: (resource: string) => string;
   readonly promotionRefused: MissedCalls['promotionRefused'];
@@ -61,15 +56,14 @@ const TRY_AGAIN_MS: Millis = 300;
 const PEER_NOT_FENCED: ReadonlySet<number> = new Set([-2, -7]);
 
 export function createUseData(deps: UseDataDeps): UseData {
-  const { self, config, drbd, whyOff, copies, emit, clock } = deps;
+  const { self, config, drbd, copies, emit, clock } = deps;
   const chosen = new Set<string>();
 
   /** Returns the resource, or why its state is unavailable. */
   async function query(name: string): Promise<DrbdResource | string> {
-    const seen = await drbd?.query();
-    if (seen === undefined || 'problem' in seen) return seen?.problem ?? 'this host has no DRBD';
-    const found = seen.find((resource) => resource.name === name);
-    return found ?? `${self.name} has no DRBD resource ${name}`;
+    const found = await drbd.fresh(name);
+    if (found === undefined) return `${self.name} has no DRBD resource ${name}`;
+    return 'problem' in found ? found.problem : found;
   }
 
   /** A connected peer needs no proof, because DRBD has compared its copy with the local one. */
@@ -79,7 +73,7 @@ export function createUseData(deps: UseDataDeps): UseData {
   }: DrbdResource): Promise<string | readonly NodeConfig[]> {
     const peers: NodeConfig[] = [];
     const connected = connections.filter(isConnected).map((one) => nodeOfHost(config().nodes, one.name)?.id);
-    const hosts = (await drbd?.hosts(name)) ?? [];
+    const hosts = await drbd.hosts(name);
     const isOwn = (host: string): boolean => nodeOfHost(config().nodes, host)?.id === self.id;
     for (const host of hosts.filter((one) => !isOwn(one))) {
       const peer = findDrbdPeer(config().nodes, self.id, { names: [host], address: '' });
@@ -109,7 +103,7 @@ export function createUseData(deps: UseDataDeps): UseData {
    */
   async function release(resource: string): Promise<void> {
     for (let tries = 0; tries < 4; tries += 1) {
-      if ((await drbd?.demote(resource)) === undefined) return;
+      if ((await drbd.demote(resource)) === undefined) return;
       await pause(clock, TRY_AGAIN_MS);
     }
   }
@@ -134,7 +128,7 @@ export function createUseData(deps: UseDataDeps): UseData {
    */
   async function makeUpToDate(name: string, how: 'promote' | 'forcePromote'): Promise<string | undefined> {
     const began = clock.now();
-    const failure = await drbd?.[how](name, PROMOTION_MS);
+    const failure = await drbd[how](name, PROMOTION_MS);
     // A promotion that timed out may still take effect, so the demotion follows in any case.
     await release(name);
     if (failure?.refusal === undefined || !PEER_NOT_FENCED.has(failure.refusal)) return failure?.reason;
@@ -189,7 +183,7 @@ export function createUseData(deps: UseDataDeps): UseData {
   /** A fence device is slow and allows few sessions, so all resources share one reading. */
   function oncePerNode(): WhyOff {
     const readings = new Map<NodeId, ReturnType<WhyOff>>();
-    return (node) => readings.getOrInsertComputed(node.id, () => whyOff(node));
+    return (node) => readings.getOrInsertComputed(node.id, () => whyOff(deps, node));
   }
 
   return {
@@ -218,6 +212,23 @@ export function createUseData(deps: UseDataDeps): UseData {
       return result('SUCCESS', `${what} will start automatically`);
     },
   };
+}
+
+/** Sends the command to the node whose copy is chosen. */
+export async function routeUseData(
+  deps: DrbdContext,
+  local: UseData,
+  command: DrbdUseDataCommand,
+): Promise<CommandResult> {
+  const node = findNode(deps.config().nodes, command.node);
+  if (node?.id === deps.self.id) return local.decide([command.resource], command);
+  const member = deps.membership().agreement.activeView?.members.find(({ id }) => id === node?.id);
+  const why = node === undefined ? 'is not a node in cluster.xml' : 'is not a member and cannot be reached';
+  if (member === undefined) return result('FAIL', `${command.node} ${why}`);
+  const answer = await deps.ask(member, 'drbd-use-data', command);
+  return answer instanceof Error
+    ? result('AGAIN', `cannot reach ${command.node}: ${answer.message}`)
+    : answer;
 }
 
 function isConnected({ state }: DrbdConnection): boolean {

@@ -2,13 +2,14 @@
 
 import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { Unready } from '#src/cluster/ledger/prerequisite-records.ts';
 import {
   PREREQUISITES,
   type PrerequisiteRecord,
   prerequisiteRecordOf,
   unreadyBy,
 } from '#src/cluster/ledger/prerequisite-records.ts';
-import type { AgentRegistry, Unready } from '#src/config/agent.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import type { NodeId, View } from '#src/membership/types.ts';

@@ -3,19 +3,36 @@
  * (`ready:ID`), so that every coordinator can use them for placement.
  */
 
-import { type Infer, object, oneOf, onlyTrue, optional, record, text } from '#src/api/types/schema.ts';
+import * as v from 'valibot';
+import { type Infer, list, object, oneOf, onlyTrue, optional, record, text } from '#src/api/types/schema.ts';
 import { defineFact } from '#src/cluster/base/fact.ts';
 import { COPY_FAULTS } from '#src/conditions/kinds.ts';
-import type { Unready } from '#src/config/agent.ts';
 
-const reason = optional(text());
-const copy = optional(object({ resource: text(), fault: oneOf(COPY_FAULTS), isHeld: optional(onlyTrue()) }));
+const reason = v.optional(text());
+const copy = v.optional(
+  object({ resource: text(), fault: oneOf(COPY_FAULTS), isHeld: optional(onlyTrue()) }),
+);
+
+/** One-line reasons why the prerequisites of a service block an action on a node. */
+export type Unready = Infer<typeof Unready>;
+const Unready = object({
+  /** Prevents a stopped service from starting there. */
+  start: reason,
+  /** Prevents a running service from moving there. */
+  move: reason,
+  /** Prevents the node from leaving, because other nodes need data that only it has. */
+  leave: reason,
+  /** The disk that is the reason for `move`. With `isHeld`, it is in use on the host, and needs no repair. */
+  copy,
+  /** The further disks of the service that have a fault. */
+  others: optional(list(object({ move: reason, copy }))),
+});
 
 /** The value of the record. A service that is not listed has all its prerequisites. */
 export type PrerequisiteRecord = Infer<typeof PrerequisiteRecord>;
 const PrerequisiteRecord = object({
   boot: text(),
-  services: record<Unready>(object({ start: reason, move: reason, leave: reason, copy })),
+  services: record(Unready),
 });
 
 const FIELDS = ['start', 'move', 'leave'] as const;
@@ -54,5 +71,6 @@ function inOrder(unready: Unready): Unready {
   return {
     ...Object.fromEntries(reasons),
     ...(known && { copy: { resource, fault: known, ...(isHeld && { isHeld }) } }),
+    ...(unready.others?.[0] && { others: unready.others.map(inOrder) }),
   };
 }

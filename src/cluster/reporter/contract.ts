@@ -10,7 +10,7 @@ import type { FitQuestion, GuestFinding, HostFits, PeerReach } from '#src/api/ty
 import type { HostFacts } from '#src/api/types/host-facts.ts';
 import type { Readiness } from '#src/api/types/readiness.ts';
 import type { BackupsStatus, ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
-import type { Millis } from '#src/base/ports.ts';
+import type { DrbdModel, Millis } from '#src/base/ports.ts';
 import type { CallError } from '#src/cluster/base/call-error.ts';
 import type { MemberPreview, MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { ArgumentOf, CallHandlers, CallName, CallTo } from '#src/cluster/base/calls.ts';
@@ -221,6 +221,7 @@ export interface Actions extends GuestActions {
         readonly waits: string | undefined;
       }
     | undefined;
+  readonly drbdStatus: DrbdModel['freshStatus'];
   /** The texts that must not appear in any output. */
   secrets(): readonly string[];
   peerKeys(): readonly PeerKeys[];

@@ -89,6 +89,7 @@ export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordin
       const ranks = services.ranks(id, { withGroup: (entry?.owner ?? 0) !== 0 });
       return { entry, ranks, waits: services.stopWaits(id) ?? services.unplaced(id) };
     },
+    drbdStatus: node.drbd.freshStatus,
     secrets: configManager.secrets,
     peerKeys: () => keysOfPeers(membership, parts.nodeName),
     slowestWrite: () => node.slowestWrite?.(),

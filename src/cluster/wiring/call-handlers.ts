@@ -54,7 +54,10 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
     'drbd-outdate': drbd.outdate,
     'cut-off': async () => ({ sign: await drbd.cutOff() }),
     'drbd-yield': drbd.yielded,
-    'drbd-state': guard(parts.replication.answer, refuse),
+    'drbd-state': guard(async () => {
+      const found = await parts.node.drbd.freshStatus();
+      return 'problem' in found ? { problem: found.problem } : { resources: found };
+    }, refuse),
     lockspaces: parts.lockspaces.answer,
   };
 }

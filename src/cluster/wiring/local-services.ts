@@ -15,7 +15,7 @@ import { afterLateShutdown } from '#src/resources/rules/canceled-move.ts';
 import { establishedState, mayRunOn } from '#src/resources/rules/service-record.ts';
 
 export function wireLocalServices(
-  { self, incarnation, config, ports, log, agents, runDirectory, cpus }: NodeDeps,
+  { self, incarnation, config, ports, drbd, log, agents, runDirectory, cpus }: NodeDeps,
   configManager: Pick<ConfigManager, 'localConfig' | 'earlier' | 'redact'>,
   { membership, ledger, config: activeConfig, nodeName }: NodeContext,
   hooks: Required<
@@ -37,7 +37,7 @@ export function wireLocalServices(
 ): LocalServices {
   const local = createLocalServices({
     registry: redactingAgents(agents, configManager),
-    ports,
+    ports: { ...ports, drbd },
     log,
     services: config.services,
     configId: configManager.localConfig.current.digest,

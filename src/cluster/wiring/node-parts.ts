@@ -47,7 +47,6 @@ import type { LocalEvent } from '#src/resources/node/local-types.ts';
 import { createChanges } from '../base/changes.ts';
 import { type ClusterRpcDeps, createClusterRpc } from '../calls/transport.ts';
 import { createDaemonControl } from '../config/daemon-control.ts';
-import { createReplication } from '../drbd/replication.ts';
 import { whyBarred } from '../fencing/barred-peers.ts';
 import { createLockspaceManager, type LockspaceManager } from '../lockspaces/manager.ts';
 import { createDeparture, type Departure } from '../operations/departure.ts';
@@ -305,7 +304,6 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks) {
     ...shared,
     waiver: () => waiver,
     local,
-    prerequisites: local.prerequisites,
     forward,
     fenceTimes,
     quorum: () => quorum,
@@ -326,7 +324,6 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks) {
   });
   const hasLibvirt = node.guestsDirectory !== undefined;
   const strays = createStrayGuard(node, local, configManager, membership, rpc);
-  const replication = createReplication(shared, node.drbd);
   const departure = createDeparture({
     ...shared,
     local,
@@ -344,7 +341,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks) {
   const watches: Watches = createWatches({
     ...shared,
     quorum,
-    copies: drbd.copies,
+    drbd,
     guests: guests.networks,
     storage: disks.storage,
     strays,
@@ -415,7 +412,6 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks) {
     guests,
     disks,
     findStrays: strays.scan,
-    replication,
     departure,
     shutdown,
     shutdownCommands: createShutdownCommands({ ...shared, local, executor: shutdown }),

@@ -1,14 +1,16 @@
 /** Reads the sector sizes and resync limits of this host's DRBD backing disks, including detached ones. */
+
 import type { BackingDisk } from '#src/api/types/host-facts.ts';
 import { type LinkSpeedPorts, linkSpeedTo } from '#src/base/link-speed.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import { type DrbdDefinition, parseDefinitions, valuesOf } from '#src/drbd/definitions.ts';
+import { type DrbdDefinition, valuesOf } from '#src/drbd/definitions.ts';
 import { blockSizeOf } from '#src/drbd/options.ts';
 import { hasLongPeerTimeout } from '#src/drbd/peer-timeout.ts';
 import { resyncLimit } from '#src/drbd/resync-rate.ts';
-import { type AskPorts, ask, askAsRoot } from '#src/preflight/ask-host.ts';
+import { type AskPorts, ask } from '#src/preflight/ask-host.ts';
 import { askForPartialOutput } from '../ask-outcome.ts';
+import { definitionsHere } from './definitions-here.ts';
 
 /** Omits the disks that cannot be opened. Never rejects. */
 export async function backingDisksHere(
@@ -16,11 +18,11 @@ export async function backingDisksHere(
   services: readonly ServiceConfig[],
 ): Promise<readonly BackingDisk[]> {
   if (!services.flatMap(startOrder).some(({ type }) => type === 'drbd')) return [];
-  const [xml = '', hostname = ''] = await Promise.all([
-    askAsRoot(ports, 'drbdadm', ['dump-xml']),
+  const [{ definitions = [] }, hostname = ''] = await Promise.all([
+    definitionsHere(ports),
     ask(ports, 'uname', ['-n']),
   ]);
-  const disks = (parseDefinitions(xml) ?? []).flatMap((definition) =>
+  const disks = definitions.flatMap((definition) =>
     (definition.hosts.find(({ names }) => names.includes(hostname.trim()))?.volumes ?? [])
       .map(({ disk }, index) => ({ definition, index, path: disk }))
       .filter(({ path }) => path.startsWith('/')),
@@ -39,15 +41,14 @@ export async function backingDisksHere(
     const size = sizes.get(path);
     if (size === undefined) return [];
     const [limit, linkSpeed] = [resyncLimit(definition), speeds.get(peerOf(definition))];
-    // The dump lacks the options of a template.
-    const isKnown = linkSpeed !== undefined && limit > 0 && definition.template === undefined;
+    const isKnown = linkSpeed !== undefined && limit > 0;
     const hasDefaultLog = valuesOf(definition, 'disk/al-extents', '').includes('');
     return {
       resource: definition.name,
       index,
       path,
       sectorSize: Math.max(size, blockSizeOf(definition)),
-      ...(definition.template === undefined && hasLongPeerTimeout(definition) && { longPeerTimeout: true }),
+      ...(hasLongPeerTimeout(definition) && { longPeerTimeout: true }),
       ...(isKnown && { resync: { limit, linkSpeed } }),
       ...(isKnown && hasDefaultLog && { defaultActivityLog: true }),
     };

@@ -2,15 +2,10 @@
  * Checks this host's DRBD configuration against cluster.xml, and finds other software that interferes with DRBD. The
  * number of programs run does not depend on the number of resources.
  */
+
 import { didYouMean, suggestion } from '#src/base/suggest.ts';
 import { installCommand } from '#src/conditions/packages.ts';
-import {
-  type DrbdDefinition,
-  hasCopy,
-  nodesMeant,
-  parseDefinitions,
-  valuesOf,
-} from '#src/drbd/definitions.ts';
+import { type DrbdDefinition, hasCopy, nodesMeant, valuesOf } from '#src/drbd/definitions.ts';
 import { setOption } from '#src/drbd/options.ts';
 import { type AskPorts, ask, askAsRoot } from '#src/preflight/ask-host.ts';
 import { firstProgram } from '#src/preflight/command-line.ts';
@@ -23,9 +18,10 @@ import {
   type UnmetRequirement,
   warning,
 } from '#src/preflight/requirements.ts';
-import { askDistribution, runAsRoot } from '../ask-outcome.ts';
+import { askDistribution } from '../ask-outcome.ts';
 import { isActive, unitStates } from '../other-units.ts';
 import { dataComplaints } from './data-check.ts';
+import { definitionsHere } from './definitions-here.ts';
 import { fencingComplaints, HANDLERS } from './fencing-check.ts';
 import { hostComplaints } from './hosts-check.ts';
 import { groupComplaints, lvmComplaints } from './lvm-check.ts';
@@ -251,18 +247,11 @@ export interface ReadDefinitions {
 }
 
 async function readDefinitions(ports: AskPorts): Promise<ReadDefinitions> {
-  const output = await runAsRoot(ports, 'drbdadm', ['dump-xml']);
-  if (output === undefined) return { definitions: undefined, complaints: [] };
-  const { code, stdout, stderr } = output;
-  let definitions = code === 0 ? parseDefinitions(stdout) : undefined;
-  const templates = new Map<string, string>();
-  for (const file of new Set(definitions?.flatMap(({ template }) => template ?? []))) {
-    const dump = await runAsRoot(ports, 'drbdadm', ['-c', file, 'dump-xml']);
-    if (dump === undefined) return { definitions: undefined, complaints: [] };
-    templates.set(file, dump.stdout);
-  }
-  if (templates.size > 0) definitions = parseDefinitions(stdout, templates);
-  return { definitions, complaints: definitions === undefined ? [await whyUnread(ports, code, stderr)] : [] };
+  const { definitions, exit } = await definitionsHere(ports);
+  return {
+    definitions,
+    complaints: exit && !definitions ? [await whyUnread(ports, exit.code, exit.stderr)] : [],
+  };
 }
 
 async function whyUnread(ports: AskPorts, code: number, stderr: string): Promise<Complaint> {

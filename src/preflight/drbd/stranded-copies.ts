@@ -2,19 +2,14 @@
  * Finds the DRBD copies on hosts that are not cluster nodes, or are being removed. Such a copy can neither take over nor
  * be fenced. Only DRBD's own files list the hosts of a resource.
  */
+
 import { listed } from '#src/conditions/format.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import {
-  type DrbdDefinition,
-  type DrbdHost,
-  hasCopy,
-  nodesMeant,
-  parseDefinitions,
-  valuesOf,
-} from '#src/drbd/definitions.ts';
-import { type AskPorts, askAsRoot } from '../ask-host.ts';
+import { type DrbdDefinition, type DrbdHost, hasCopy, nodesMeant, valuesOf } from '#src/drbd/definitions.ts';
+import type { AskPorts } from '../ask-host.ts';
+import { definitionsHere } from './definitions-here.ts';
 
 export const MOVE_COPIES = 'see "Move the DRBD copies to another node" in docs/runbooks.md';
 export const REPLACE_HOST = 'To replace the hardware, follow "Replace a host" in docs/runbooks.md';
@@ -55,10 +50,12 @@ export function undefinedResources(
   return [...new Set(needed)].filter((name) => !defined.some((one) => one.name === name));
 }
 
-/** `dump` is the output of `drbdadm dump-xml`. */
-export function copyHolders(dump: string, config: ClusterConfig): readonly CopyHolders[] {
+export function copyHolders(
+  definitions: readonly DrbdDefinition[] | undefined,
+  config: ClusterConfig,
+): readonly CopyHolders[] {
   const used = resourcesOf(config.services);
-  return (parseDefinitions(dump) ?? []).map((definition) => ({
+  return (definitions ?? []).map((definition) => ({
     name: definition.name,
     nodes: managedCopies(definition, used).flatMap((host) => nodesAt(host, config)),
   }));
@@ -69,7 +66,7 @@ export async function copyHoldersHere(
   ports: AskPorts,
   config: ClusterConfig,
 ): Promise<readonly CopyHolders[]> {
-  return copyHolders((await askAsRoot(ports, 'drbdadm', ['dump-xml'])) ?? '', config);
+  return copyHolders((await definitionsHere(ports)).definitions, config);
 }
 
 /** Describes what the removal of a node would lose. `kept` is from the remaining hosts, and `own` from that node. */

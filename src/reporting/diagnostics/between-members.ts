@@ -40,7 +40,7 @@ export function portRules(
   const isOwn = ({ to }: PortTest): boolean => to === deps.nodeName(deps.self);
 
   async function test(): Promise<readonly PortTest[]> {
-    const idle = (await deps.neededPorts?.(deps.config()))?.filter(
+    const idle = (await deps.neededPorts?.(deps.config(), deps.core.drbdStatus))?.filter(
       (one) => isStorage(one) && one.test === 'unused',
     );
     const report = idle?.length ? await testMemberPorts(deps, idle) : undefined;

@@ -146,7 +146,7 @@ export function createNodeDoctor(deps: PartContext, watch: HostWatch): NodeDocto
 
   async function portsHere(): Promise<PortReply> {
     const [others = [], firewall] = await Promise.all([
-      deps.neededPorts?.(deps.config()),
+      deps.neededPorts?.(deps.config(), deps.core.drbdStatus),
       detectFirewall(commands),
     ]);
     const { peers, config } = node;

@@ -17,7 +17,7 @@ import { condition } from '#src/conditions/full-catalog.ts';
 import type { HostFaultCode } from '#src/conditions/host-faults.ts';
 import { run } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { startOrder } from '#src/config/resources/order.ts';
+import { drbdResourcesOf } from '#src/config/guests.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { peersCutOffBy } from '#src/membership/key-rotation.ts';
 import {
@@ -200,12 +200,9 @@ export function createHostWatch(deps: PartContext): HostWatch {
   }
 
   async function readDrbd(): Promise<DrbdFacts> {
-    const found = await deps.drbd?.query();
-    if (found === undefined || 'missing' in found) return {};
-    const resources = config().services.flatMap(startOrder);
-    const used = resources.flatMap(({ type, name, attributes }) =>
-      type === 'drbd' ? (attributes['resource'] ?? name) : [],
-    );
+    const found = await core.drbdStatus();
+    if ('missing' in found) return {};
+    const used = drbdResourcesOf(config().services);
     // A failure only matters if a service uses DRBD, and is then reported like a timeout.
     if ('problem' in found) return { drbd: used.length > 0 ? { ...found, silent: true } : found };
     const spareDrbd = found.flatMap(({ name, role, connections }) =>
@@ -266,7 +263,7 @@ export function createHostWatch(deps: PartContext): HostWatch {
 
   /** The core follows DRBD's events, so only a command shows that DRBD's commands are blocked or broken. */
   async function probeDrbd(): Promise<void> {
-    if (clock.now() < drbdProbeDue) return;
+    if (clock.now() < drbdProbeDue || drbdResourcesOf(config().services).length === 0) return;
     drbdProbeDue = clock.now() + MINUTE;
     const hasFailed = (facts: DrbdFacts = {}): boolean => 'problem' in (facts.drbd ?? []);
     if (hasFailed(drbd.latest()) || hasFailed(await readDrbd())) await drbd.run(false);

@@ -14,6 +14,7 @@ import {
 } from '#src/cluster/ledger/health-records.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { networksOf } from '#src/cluster/ledger/network-records.ts';
+import type { Unready } from '#src/cluster/ledger/prerequisite-records.ts';
 import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { storageFaultOf, storageFaults } from '#src/cluster/ledger/storage-records.ts';
@@ -25,7 +26,7 @@ import { mentions } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { restoreStorage } from '#src/conditions/remedies.ts';
 import { run } from '#src/conditions/step.ts';
-import type { AgentRegistry, Unready } from '#src/config/agent.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';

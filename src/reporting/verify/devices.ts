@@ -6,10 +6,12 @@ import { USUAL_PATH } from '#src/base/usual-path.ts';
 import { drbdResourcesOf } from '#src/config/guests.ts';
 import { isSameHost } from '#src/config/node-names.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
-import { hasCopy, parseDefinitions } from '#src/drbd/definitions.ts';
-import { type BlockRange, isVerifying, parseVerifyLog, SECTOR } from '#src/drbd/verify-log.ts';
+import { hasCopy } from '#src/drbd/definitions.ts';
+import { readProc } from '#src/drbd/proc.ts';
+import { type BlockRange, parseVerifyLog, SECTOR } from '#src/drbd/verify-log.ts';
 import { type DrbdVersion, TRAITS } from '#src/drbd/versions.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import { definitionsHere } from '#src/preflight/drbd/definitions-here.ts';
 import type { PartContext } from '../part.ts';
 import type { SliceResult } from './progress.ts';
 
@@ -41,11 +43,6 @@ function run({ commands }: Ports, file: string, ...args: string[]): Promise<Comm
   });
 }
 
-async function output(...command: Parameters<typeof run>): Promise<string> {
-  const outcome = await run(...command);
-  return outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout : '';
-}
-
 /** The first node with a copy is responsible in any role, so a migration loses no progress. Undefined if drbdadm fails. */
 export async function ownDevices({
   ports,
@@ -56,30 +53,28 @@ export async function ownDevices({
   const resources = drbdResourcesOf(services);
   if (resources.length === 0) return [];
   const shared = drbdResourcesOf(services.filter(({ instanceOf }) => instanceOf !== undefined));
-  return parseDefinitions(await output(ports, 'drbdadm', 'dump-xml'))?.flatMap(
-    ({ name: resource, version, hosts }) => {
-      const copies = hosts.filter(hasCopy);
-      const [first, second] = config().nodes.flatMap(({ id, name, addresses }) =>
-        copies
-          .filter(
-            ({ names, ips }) =>
-              names.some((one) => isSameHost(one, name)) || addresses.some(({ ip }) => ips.includes(ip)),
-          )
-          .map(({ volumes }) => ({ id, volumes })),
-      );
-      if (first?.id !== self || copies.length < 2 || !resources.includes(resource)) return [];
-      return first.volumes.map(({ minor }, index) => ({
-        resource,
-        minor,
-        version,
-        peers: copies.length - 1,
-        peer: second && { node: second.id, minor: second.volumes[index]?.minor ?? minor },
-        isPeriodic:
-          verifyInterval !== undefined &&
-          (TRAITS[version].verifiesSafelyAsPrimary || !shared.includes(resource)),
-      }));
-    },
-  );
+  return (await definitionsHere(ports)).definitions?.flatMap(({ name: resource, version, hosts }) => {
+    const copies = hosts.filter(hasCopy);
+    const [first, second] = config().nodes.flatMap(({ id, name, addresses }) =>
+      copies
+        .filter(
+          ({ names, ips }) =>
+            names.some((one) => isSameHost(one, name)) || addresses.some(({ ip }) => ips.includes(ip)),
+        )
+        .map(({ volumes }) => ({ id, volumes })),
+    );
+    if (first?.id !== self || copies.length < 2 || !resources.includes(resource)) return [];
+    return first.volumes.map(({ minor }, index) => ({
+      resource,
+      minor,
+      version,
+      peers: copies.length - 1,
+      peer: second && { node: second.id, minor: second.volumes[index]?.minor ?? minor },
+      isPeriodic:
+        verifyInterval !== undefined &&
+        (TRAITS[version].verifiesSafelyAsPrimary || !shared.includes(resource)),
+    }));
+  });
 }
 
 export async function sizeOf({ files }: Ports, { minor }: Device): Promise<number> {
@@ -87,32 +82,35 @@ export async function sizeOf({ files }: Ports, { minor }: Device): Promise<numbe
 }
 
 /** Includes the verifications of an operator or a peer. A second request would move the end of a running one. */
-export async function isAnyVerifying(ports: Ports, { version }: Device): Promise<boolean> {
-  return isVerifying(
-    await (TRAITS[version].listsDevicesInProc
-      ? readTextOrEmpty(ports.files, '/proc/drbd')
-      : output(ports, 'drbdsetup', 'status')),
+export async function isAnyVerifying({ ports, core }: PartContext, { version }: Device): Promise<boolean> {
+  if (TRAITS[version].listsDevicesInProc) return (await readProc(ports.files)).isVerifying;
+  const status = await core.drbdStatus();
+  return (
+    !('problem' in status) && status.some(({ connections }) => connections.some((one) => one.isVerifying))
   );
 }
 
 /** Only DRBD 8.4 shows without a command that it has marked no blocks. */
 export async function mayHaveMarks({ files }: Ports): Promise<boolean> {
-  return /^version: 9| oos:[1-9]/.test(await readTextOrEmpty(files, '/proc/drbd'));
+  const { isVersion9, hasMarks } = await readProc(files);
+  return isVersion9 || hasMarks;
 }
 
 /** Long output lacks its middle, so only its end is used. */
 export async function readKernelLog(ports: Ports): Promise<readonly string[]> {
-  return (await output(ports, 'dmesg')).slice(-OUTPUT_LIMIT / 2).split('\n');
+  const outcome = await run(ports, 'dmesg');
+  return (outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout : '')
+    .slice(-OUTPUT_LIMIT / 2)
+    .split('\n');
 }
 
 async function mayBegin(
   { files }: Ports,
   { minor, version }: Pick<Device, 'minor' | 'version'>,
 ): Promise<boolean> {
-  const secondary = new RegExp(`^ *${minor}: cs:Connected ro:Secondary/`, 'm');
-  return (
-    TRAITS[version].verifiesSafelyAsPrimary || secondary.test(await readTextOrEmpty(files, '/proc/drbd'))
-  );
+  if (TRAITS[version].verifiesSafelyAsPrimary) return true;
+  const volume = (await readProc(files)).volumes.get(String(minor));
+  return volume?.role === 'Secondary' && volume.connections[0]?.state === 'Connected';
 }
 
 /** Returns the reason for a failure. */
@@ -155,7 +153,7 @@ export async function verifySlice(
   const failure = await begin(context, device, slice);
   if (failure !== undefined) return { failure };
   do await pause(ports.clock, POLL_MS, cancel);
-  while (!cancel.aborted && (await isAnyVerifying(ports, device)));
+  while (!cancel.aborted && (await isAnyVerifying(context, device)));
   const { start, completed, ranges, ending } = parseVerifyLog(await readKernelLog(ports), minor);
   // Only the last slice can be mistaken for an operator's verification, which may also have followed this slice.
   const isLast = offset + length + OVERLAP >= (await sizeOf(ports, device));

@@ -40,7 +40,7 @@ const PAUSE_MS: Millis = 60_000;
 const LIST_MS: Millis = 3_600_000;
 
 export function createVerification(context: PartContext): Part<'verify'> {
-  const { verifyPath: path = '', drbd, ports, clock, config, ledger, state, log } = context;
+  const { verifyPath: path = '', ports, clock, config, ledger, state, log } = context;
   const methods: Part<'verify'>['methods'] = {
     'drbd-differences': ({ resources }, { from }) => storeDifferences(context, from.id, resources),
     'drbd-verify': async ({ minor, ...range }) => ({
@@ -81,9 +81,10 @@ export function createVerification(context: PartContext): Part<'verify'> {
 
   async function listDevices(): Promise<void> {
     if (listed.digest === state.configDigest && clock.now() - listed.at < LIST_MS) return;
-    listed = { at: clock.now(), digest: state.configDigest };
+    const attempt = { at: clock.now(), digest: state.configDigest };
     const found = await ownDevices(context);
     if (found === undefined) return;
+    listed = attempt;
     devices = found;
     await store(
       found.map(({ resource, minor, isPeriodic }) => {
@@ -136,7 +137,7 @@ export function createVerification(context: PartContext): Part<'verify'> {
   async function choose(): Promise<Progress | undefined> {
     const due = all.filter((one) => dueSlice(one) !== undefined);
     if (due.length === 0 || isClusterBusy()) return undefined;
-    const resources = (await drbd?.query()) ?? [];
+    const resources = await context.core.drbdStatus();
     if ('problem' in resources || resources.some(isRecovering)) return undefined;
     return due
       .toSorted((a, b) => a.tried - b.tried)
@@ -159,7 +160,7 @@ export function createVerification(context: PartContext): Part<'verify'> {
     const size = await sizeOf(ports, device);
     // `picket disk verify` needs time to read its result from the kernel log.
     const mustWait = wasVerifying;
-    wasVerifying = await isAnyVerifying(ports, device);
+    wasVerifying = await isAnyVerifying(context, device);
     if (mustWait || wasVerifying || loop.stopped.aborted) return PAUSE_MS;
     const began = clock.now();
     const result = await compare(device, slice, size);

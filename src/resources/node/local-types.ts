@@ -1,5 +1,5 @@
 /** The interface to the services on this node, and the events that they report. Implemented by local-services.ts. */
-import type { Host, Log, Millis } from '#src/base/ports.ts';
+import type { Log, Millis } from '#src/base/ports.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type {
   AgentRegistry,
@@ -7,7 +7,8 @@ import type {
   Handover,
   MigrationTarget,
   MonitorResult,
-  Unready,
+  Operation,
+  PrerequisiteState,
 } from '#src/config/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import type { LocalState, ServicePart, ServiceState } from '#src/resources/service-entry.ts';
@@ -112,8 +113,6 @@ export interface LocalServices {
 
 /** The start prerequisites of all services on this node, whether or not they run here. See Agent.prerequisites. */
 export interface ServicePrerequisites {
-  /** Returns, per service with prerequisites, what prevents a start or a move. Empty until all have been checked. */
-  unready(): ReadonlyMap<string, Unready>;
   /** Returns the resources of a type and whether each is fully ready. */
   known(type: string): readonly KnownPrerequisite[];
   /** Call this when a migration may have begun or ended, so that shared resources are restored immediately. */
@@ -125,8 +124,13 @@ export interface ServicePrerequisites {
 
 export interface KnownPrerequisite {
   readonly service: string;
-  readonly replica: Unready['replica'];
   readonly resource: ResourceConfig;
+  /** The name in the replication layer. */
+  readonly name: string;
+  /** Undefined before the first check. */
+  readonly state: PrerequisiteState | undefined;
+  readonly replica: PrerequisiteState['replica'];
+  /** Whether a service may start on the resource, and move to it. */
   readonly ready: boolean;
   readonly mayBeUp: boolean;
   /** When the resource last became ready, in monotonic ms; undefined if this daemon has never found it ready. */
@@ -217,7 +221,7 @@ export type LocalEvent =
       readonly reason: string;
     };
 
-export type LocalPorts = Pick<Host, 'clock' | 'commands' | 'files'>;
+export type LocalPorts = Operation['ports'];
 
 export interface LocalDeps {
   readonly registry: AgentRegistry;

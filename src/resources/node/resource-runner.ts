@@ -8,7 +8,7 @@ import type {
   MonitorResult,
   Operation,
   OperationResult,
-  Unready,
+  PrerequisiteState,
 } from '#src/config/agent.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import type { LocalDeps } from './local-types.ts';
@@ -63,7 +63,7 @@ export interface ResourceRunner {
   lend(service: string, resource: ResourceConfig): Promise<OperationResult>;
   restore(service: string, resource: ResourceConfig): Promise<OperationResult>;
   takeDown(service: string, resource: ResourceConfig): Promise<OperationResult>;
-  checkPrerequisites(service: string, resource: ResourceConfig): Promise<Unready>;
+  checkPrerequisites(service: string, resource: ResourceConfig): Promise<PrerequisiteState>;
   /** Prepares this node as the target of a migration. Fails for a type that cannot migrate. */
   prepare(resource: ResourceConfig, work: Work, source?: MigrationTarget): Promise<OperationResult>;
   /** Migrates the resource away from this node. Fails for a type that cannot migrate. */
@@ -263,8 +263,11 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
     checkPrerequisites: async (service, resource) => {
       const request = operation(service, resource, CHECK_MS, never);
       const job = deps.registry.find(resource.type)?.prerequisites?.check(request) ?? Promise.resolve({});
-      const unclear = (why: string): Unready => ({ start: why, move: why });
-      const overdue = (): Unready => unclear(`checking ${resource.id} timed out after ${seconds(CHECK_MS)}`);
+      const unclear = (cause: string): PrerequisiteState => ({
+        fault: { code: 'unknown', stops: 'start', cause },
+      });
+      const overdue = (): PrerequisiteState =>
+        unclear(`checking ${resource.id} timed out after ${seconds(CHECK_MS)}`);
       return within(clock, CHECK_MS, job, overdue).catch((error: unknown) => unclear(errorMessage(error)));
     },
     prepare: async (resource, work, arrivesFrom) => {

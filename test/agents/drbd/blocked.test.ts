@@ -3,6 +3,8 @@ import { expect, test } from 'vitest';
 import { createDrbdAgent } from '#src/agents/drbd/drbd.ts';
 import type { Commands } from '#src/base/ports.ts';
 import type { Operation } from '#src/config/agent.ts';
+import { createDrbd } from '#src/drbd/drbd-tools.ts';
+import { createDrbdModel } from '#src/drbd/model.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
@@ -17,9 +19,11 @@ test('a resource is not adjusted until the commands respond again', async () => 
     },
     follow: () => () => {},
   };
+  const clock = manualClock();
+  const drbd = createDrbdModel({ clock, commands } as never, createDrbd(commands), SILENT);
   const operation = {
     resource: { type: 'drbd', name: 'r0', attributes: {} },
-    ports: { clock: manualClock(), commands },
+    ports: { clock, commands, drbd },
     log: SILENT,
   } as unknown as Operation;
   const { prerequisites } = createDrbdAgent();

@@ -5,13 +5,15 @@ import type { ReplicaState } from '#src/config/agent.ts';
 import {
   connectionState,
   copyFault,
-  faultOf,
+  isClosing,
   isResync,
+  isUp,
   mayPromote,
+  obstacleOf,
   replicaState,
-  unready,
   withStandAlone,
 } from '#src/drbd/condition.ts';
+import { faultOf } from '#src/drbd/wording.ts';
 
 const PEER: DrbdConnection = {
   name: 'peer',
@@ -54,31 +56,39 @@ describe('a resource may become Primary', () => {
   });
 });
 
-test('a takeover has stricter requirements than a start, and a service stays with the only up-to-date copy', () => {
-  expect(unready(WELL, 'n1')).toEqual({});
-  const alone = unready({ ...WELL, disks: ['Consistent'], connections: [AWAY] }, 'n1');
-  expect(alone.start).toContain('If the peer will not return, run picket drbd use-data r0 n1');
-  // A service moves only from a node that is running, so the peer is not gone.
-  expect(alone.move).toMatch(/may have newer writes; DRBD must connect first$/);
-  expect(unready({ ...WELL, connections: [AWAY] }, 'n1')).toEqual({
-    leave: 'DRBD r0 is disconnected from its peer, so this node may have the only up-to-date copy',
-    move: 'DRBD r0 is not connected to its peer, so the local copy may be stale',
+test('the progress of a resync is reported in steps of ten percent', () => {
+  const connections = [
+    { ...PEER, peerDisks: ['Inconsistent'], resyncs: [{ state: 'SyncSource', done: 43.7 }] },
+  ];
+  expect(obstacleOf({ ...WELL, connections })).toEqual({
+    code: 'only-copy',
+    stops: 'leave',
+    resync: { percent: 40 },
   });
-  const syncing = { ...PEER, peerDisks: ['Inconsistent'], resyncs: [{ state: 'SyncSource', done: 43.7 }] };
-  expect(unready({ ...WELL, connections: [syncing] }, 'n1')).toEqual({
-    leave: 'this node has the only up-to-date copy of DRBD r0; resync in progress, 40 %',
+  expect(obstacleOf({ ...WELL, disks: ['Inconsistent'], connections })?.resync).toEqual({ percent: 40 });
+  expect(obstacleOf({ ...WELL, disks: ['Outdated'] })).toEqual({
+    code: 'stale',
+    stops: 'start',
+    disk: 'Outdated',
   });
-  const target = { ...PEER, resyncs: [{ state: 'SyncTarget', done: 43.7 }] };
-  const why = 'the local copy of DRBD r0 is Inconsistent (resync in progress, 40 %)';
-  expect(unready({ ...WELL, disks: ['Inconsistent'], connections: [target] }, 'n1')).toEqual({
-    start: why,
-    move: why,
-  });
+});
+
+test('only the single connection of a resource can be closing', () => {
+  const lost = ['Timeout', 'BrokenPipe', 'NetworkFailure', 'ProtocolError', 'TearDown'].map((state) => ({
+    ...AWAY,
+    state,
+  }));
+  expect(lost.map((one) => isClosing({ ...WELL, connections: [one] }))).not.toContain(false);
+  expect([lost, [AWAY]].map((connections) => isClosing({ ...WELL, connections }))).toEqual([false, false]);
+});
+
+test('a resource whose state is unknown is not up', () => {
+  expect([WELL, undefined, { problem: 'timeout' }].map(isUp)).toEqual([true, false, false]);
 });
 
 test('with several peers, one connected and up-to-date peer is enough', () => {
   const connections = [PEER, { ...AWAY, name: 'bravo' }, { ...PEER, name: 'tie', peerDisks: ['Diskless'] }];
-  expect(unready({ ...WELL, connections }, 'n1')).toEqual({});
+  expect(obstacleOf({ ...WELL, connections })).toBeUndefined();
 });
 
 describe('a device in use', () => {
@@ -199,51 +209,35 @@ test.each<[string, Partial<DrbdResource>, Partial<ReplicaState> | undefined]>([
   expect(replicaState({ ...WELL, ...state })).toEqual(expected && { ...inSync, ...expected });
 });
 
-test.each<[string, Partial<DrbdResource>, fault: string | undefined, restrictions: string, RegExp]>([
-  ['is a client', { isClient: true }, undefined, 'start move', /without a disk/],
-  ['has no volume', { disks: [] }, 'diskless', 'start move needsOperator', /no local disk/],
-  [
-    'has a failed volume',
-    { disks: ['UpToDate', 'Failed'] },
-    'diskless',
-    'start move needsOperator',
-    /\(Failed\)/,
-  ],
-  ['is detaching', { disks: ['Detaching'] }, 'diskless', 'start move needsOperator', /\(Detaching\)/],
-  ['is Outdated', { disks: ['Outdated'] }, 'resyncing', 'start move', /is required/],
-  ['is StandAlone', { connections: withStandAlone([]) }, 'disconnected', 'move leave', /not connected/],
-  ['has just lost its peer', peer({ state: 'Timeout' }), 'disconnected', 'move leave', /not connected/],
-  ['lacks one of two peers', { connections: [PEER, AWAY] }, 'disconnected', '', /^$/],
+test.each<[string, Partial<DrbdResource>, copy: string | undefined, obstacle: string | undefined]>([
+  ['is a client', { isClient: true }, undefined, 'client start'],
+  ['has no volume', { disks: [] }, 'diskless', 'diskless start'],
+  ['has a failed volume', { disks: ['Outdated', 'Failed'] }, 'diskless', 'diskless start'],
+  ['is detaching', { disks: ['Detaching'] }, 'diskless', 'diskless start'],
+  ['is Outdated', { disks: ['Outdated'] }, 'resyncing', 'stale start'],
+  ['is Consistent', { disks: ['Consistent'], connections: [AWAY] }, 'disconnected', 'consistent start'],
+  ['is StandAlone', { connections: withStandAlone([]) }, 'disconnected', 'disconnected move'],
+  ['has just lost its peer', peer({ state: 'Timeout' }), 'disconnected', 'disconnected move'],
+  ['lacks one of two peers', { connections: [PEER, AWAY] }, 'disconnected', undefined],
   [
     'resyncs from one of two peers',
     { disks: ['Inconsistent'], connections: [resyncing(undefined), AWAY] },
     'resyncing',
-    'start move',
-    /progress\)/,
+    'stale start',
   ],
   [
     'has just lost its Primary peer',
     peer({ state: 'Timeout', peerRole: 'Primary' }),
     'disconnected',
-    'move leave',
-    /not connected/,
+    'disconnected move',
   ],
-  ['has a Primary peer', peer({ peerRole: 'Primary' }), undefined, '', /^$/],
-  [
-    'has a partly outdated peer',
-    peer({ peerDisks: ['UpToDate', 'Outdated'] }),
-    undefined,
-    'leave',
-    /not up to date/,
-  ],
-  ['has a peer without volumes', peer({ peerDisks: [] }), undefined, 'leave', /not up to date/],
-])('the fault and the restrictions of a copy that %s', (_, state, fault, restrictions, reason) => {
+  ['has a Primary peer', peer({ peerRole: 'Primary' }), undefined, undefined],
+  ['has a partly outdated peer', peer({ peerDisks: ['UpToDate', 'Outdated'] }), undefined, 'only-copy leave'],
+  ['has a peer without volumes', peer({ peerDisks: [] }), undefined, 'only-copy leave'],
+])('the fault and the obstacle of a copy that %s', (_, state, copy, obstacle) => {
   const resource = { ...WELL, ...state };
-  const found = unready(resource, 'n1');
-  expect(copyFault(resource)).toEqual(fault && { resource: 'r0', fault });
-  expect(Object.keys(found).join(' ')).toBe(restrictions);
-  expect(found.needsOperator).not.toBe(false);
-  expect(found.move ?? found.leave ?? '').toMatch(reason);
+  const found = obstacleOf(resource);
+  expect([copyFault(resource), found && `${found.code} ${found.stops}`]).toEqual([copy, obstacle]);
 });
 
 test.each<[string, Partial<DrbdResource>, RegExp]>([

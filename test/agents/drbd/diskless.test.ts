@@ -3,9 +3,10 @@ import { expect, test } from 'vitest';
 import type { DrbdResource } from '#src/base/ports.ts';
 import { hasAllData } from '#src/cluster/drbd/decision.ts';
 import { whyNotResume } from '#src/cluster/drbd/resume.ts';
-import { faultOf, mayPromote, replicaState, unready } from '#src/drbd/condition.ts';
+import { mayPromote, obstacleOf, replicaState } from '#src/drbd/condition.ts';
 import { createDrbd } from '#src/drbd/drbd-tools.ts';
 import { parseStatusText } from '#src/drbd/status-text.ts';
+import { faultOf } from '#src/drbd/wording.ts';
 import { drbdFindings } from '#src/views/doctor/storage.ts';
 import { lost, type Resource9, TIEBREAKER, text9 } from './samples.ts';
 
@@ -20,9 +21,7 @@ const doctor = (resource: DrbdResource): readonly string[] =>
 
 test('a diskless node is never promoted, and is not asked to repair its disk', () => {
   const client = parsed({ role: 'Secondary', disks: ['Diskless'], client: true });
-  const why = 'DRBD r0 is configured without a disk on this node';
-  expect(mayPromote(client, true)).toEqual({ kind: 'no', why });
-  expect(unready(client, 'n3')).toEqual({ start: why, move: why, needsOperator: true });
+  expect(mayPromote(client, true)).toEqual({ kind: 'no', fault: { code: 'client', stops: 'start' } });
   expect(hasAllData(client)).toBe(false);
   expect(replicaState(client)).toBeUndefined();
   expect(faultOf(client)?.reason).not.toContain('repair');
@@ -33,7 +32,7 @@ test('a connected tiebreaker does not replace a lost copy', () => {
   const resource = parsed({ peers: [lost(), TIEBREAKER] });
   expect(mayPromote(resource, false).kind).toBe('alone');
   expect(replicaState(resource)).toMatchObject({ connected: false, synchronized: false, peers: 1 });
-  expect(Object.keys(unready(resource, 'n1'))).toEqual(['move', 'leave']);
+  expect(obstacleOf(resource)?.code).toBe('disconnected');
   expect(replicaState(parsed({ peers: [TIEBREAKER] }))).toMatchObject({ connected: false });
 });
 

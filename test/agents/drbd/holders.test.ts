@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { createDrbdAgent } from '#src/agents/drbd/drbd.ts';
 import type { Commands } from '#src/base/ports.ts';
+import { unreadyServices } from '#src/cluster/drbd/unready.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Operation } from '#src/config/agent.ts';
 import { createDrbd } from '#src/drbd/drbd-tools.ts';
@@ -59,7 +60,18 @@ test('the status names the holder instead of advising a new disk', async () => {
   } as unknown as Operation;
   const { prerequisites } = createDrbdAgent();
   await prerequisites?.restore(operation);
-  const { start, move: cause = '', copy } = (await prerequisites?.check(operation)) ?? {};
+  const state = await prerequisites?.check(operation);
+  const copies = {
+    resource: 'r0',
+    boot: '',
+    own: { node: 'n2', record: undefined, memberBoot: '' },
+    peers: [],
+  };
+  const {
+    start,
+    move: cause = '',
+    copy,
+  } = unreadyServices([{ service: 'web', state, copies, stall: undefined }])['web'] ?? {};
   const warning =
     copy?.fault === 'diskless'
       ? condition('drbd.copy-unusable', { ...copy, fault: copy.fault, service: 'web', node: 'n2', cause })

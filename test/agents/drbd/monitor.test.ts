@@ -2,6 +2,8 @@
 import { expect, test } from 'vitest';
 import { createDrbdAgent } from '#src/agents/drbd/drbd.ts';
 import type { Operation } from '#src/config/agent.ts';
+import { createDrbd } from '#src/drbd/drbd-tools.ts';
+import { createDrbdModel } from '#src/drbd/model.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { TEXT_84 } from './samples.ts';
@@ -33,8 +35,11 @@ test('a monitor sees a role change before DRBD has sent its event', async () => 
     },
     follow: (_program: unknown, line: (text: string) => void) => line('exists -'),
   };
-  const operation = operationWith({ clock: manualClock(), commands });
+  const ports = { clock: manualClock(), commands };
+  const drbd = createDrbdModel(ports as never, createDrbd(commands as never), SILENT);
+  const operation = operationWith({ ...ports, drbd });
   const agent = createDrbdAgent();
+  agent.watch?.(operation, () => {});
   expect(await agent.monitor(operation, 0)).toMatchObject({ status: 'running' });
   await agent.stop(operation);
   expect(await agent.monitor(operation, 0)).toMatchObject({ status: 'not-running' });

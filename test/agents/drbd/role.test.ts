@@ -20,7 +20,12 @@ interface Start {
  * Starts r0 on a host with 1000 s of uptime and no fencing policy. `off` is the daemon's record of the peer, and
  * `refusals` are DRBD's responses to the first promotions.
  */
-async function start(off: string, state = ALONE, refusals: number[] = [], change = promote): Promise<Start> {
+async function start(
+  off: string,
+  state = ALONE,
+  refusals: number[] = [],
+  change: typeof share = promote,
+): Promise<Start> {
   let promoted = false;
   let paused = 0;
   const clock = {

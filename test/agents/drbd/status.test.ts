@@ -1,7 +1,8 @@
 /** Parsing of `drbdsetup status`. */
 import { describe, expect, test } from 'vitest';
-import { copyFault, faultOf, mayPromote, resyncDone, unready } from '#src/drbd/condition.ts';
-import { parseStatusText } from '#src/drbd/status-text.ts';
+import { copyFault, mayPromote, obstacleOf, resyncDone } from '#src/drbd/condition.ts';
+import { parseMinors, parseStatusText } from '#src/drbd/status-text.ts';
+import { faultOf } from '#src/drbd/wording.ts';
 import { drbdFindings, healthyDrbd } from '#src/views/doctor/storage.ts';
 import { OBSERVED_9, type Resource9, TEXT_84, TWO_VOLUMES_9, text9 } from './samples.ts';
 
@@ -75,6 +76,15 @@ describe('text output', () => {
     }
   });
 
+  test('the minors of a resource are known only if every volume has one', () => {
+    const partial = 'r1 role:Secondary\n  volume:0 minor:7 disk:UpToDate\n  volume:1 disk:UpToDate\n';
+    for (const text of [TEXT_9, wrapped(TEXT_9, 10)])
+      expect([...parseMinors(text + TEXT_84.synced + partial)]).toEqual([
+        ['vms', ['0', '1']],
+        ['data', ['0']],
+      ]);
+  });
+
   test('several reasons for a suspension', () => {
     const text = TEXT_84.frozen.replace('suspended:fencing', 'suspended:no-data,fencing');
     expect(parseStatusText(text)?.[0]?.suspended).toEqual(['no-data', 'fencing']);
@@ -108,7 +118,7 @@ describe('DRBD 9', () => {
     expect(
       parse(OBSERVED_9[state]).map((one) => [
         mayPromote(one, false).kind,
-        copyFault(one)?.fault,
+        copyFault(one),
         faultOf(one)?.reason,
       ]),
     ).toEqual([[promotion, copy, fault]]);
@@ -147,7 +157,7 @@ test('doctor, the monitor and a move agree about every pair of disks', () => {
     all.map((peerDisks) => {
       const connections = [{ ...peer, peerDisks }];
       const resource = { name: 'r0', role: 'Primary', suspended: [], disks, connections };
-      const isRestricted = Object.keys(unready(resource, 'n1')).length > 0;
+      const isRestricted = obstacleOf(resource) !== undefined;
       const isDegraded = faultOf(resource) !== undefined;
       const isReported = drbdFindings('n1', [resource]).length > 0;
       const isHealthy = healthyDrbd([resource]).length > 0;

@@ -61,9 +61,11 @@ test.each([
   ['version: 9.2.12\n', 'VerifyT', true],
 ])('DRBD confirms the wait of a Secondary (%#)', async (text, state, isWaiting) => {
   const read = createStackReader(
-    { minors: async () => ['1'] },
+    {
+      minors: async () => ['1'],
+      recent: async () => ({ connections: [{ state, isVerifying: state === 'VerifyT' }] }) as never,
+    },
     { list: async () => [], read: async () => Buffer.from(text) } as never,
-    { of: async () => ({ connections: [{ state, isVerifying: state === 'VerifyT' }] }) as never },
   );
   expect(await read('r0')).toMatchObject([{ isWaiting }]);
 });

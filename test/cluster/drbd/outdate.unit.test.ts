@@ -41,7 +41,7 @@ async function request(states: readonly State[], given: Case = {}) {
   const commands: string[] = [];
   const resources = states.map((state, index) => ({ ...IDLE, name: `r${index}`, ...state }));
   const drbd: OutdaterDeps['drbd'] = {
-    query: async () =>
+    freshOrClosing: async () =>
       commands.length === hangsAfter
         ? { problem: 'timeout' }
         : resources.map((one) => (commands.includes(one.name) ? { ...one, ...effect } : one)),
@@ -126,16 +126,6 @@ test('a request can name more copies than are outdated concurrently', async () =
       )
     ).commands,
   ).toEqual(lost);
-});
-
-test('a host without DRBD refuses', async () => {
-  const { copies } = await createOutdater({
-    drbd: undefined,
-    objection: () => undefined,
-    isStalled: () => false,
-    bar: async () => true,
-  })({ resources: ['r0'] });
-  expect(copies).toEqual({ r0: { state: 'refused', why: expect.stringContaining('not available') } });
 });
 
 test('an Outdated copy proves nothing about another resource', async () => {

@@ -19,6 +19,7 @@ test('a blocked port of DRBD is found without doctor, and a refusal lasts until 
     ports: { probes: {} },
     nodeName: (id: number) => `n${id}`,
     config: () => ({}),
+    core: {},
     neededPorts: async () => [needed],
     status: () => ({ services: [] }),
     rpc: () => ({ ask }),

@@ -59,7 +59,7 @@ function host(self = 1, roles = ['Primary', 'Secondary']) {
   }
   const commandsOf = (node: string) => (line: string) => {
     if (line === 'dmesg') return log.join('\n');
-    if (line === 'drbdadm dump-xml') return `<config>${definitions.join('')}</config>`;
+    if (line.endsWith('drbdadm dump-xml')) return `<config>${definitions.join('')}</config>`;
     if (kernel.refusal !== '') return new Error(kernel.refusal);
     const [, minor = -1, start = 0, stop = 0] =
       /^drbdsetup verify (\d+) --start=(\d+)s --stop=(\d+)s$/.exec(line)?.map(Number) ?? [];
@@ -94,7 +94,7 @@ function host(self = 1, roles = ['Primary', 'Secondary']) {
       emit,
       write,
       rpc: () => ({ ask }) as never,
-      drbd: { query } as never,
+      core: { drbdStatus: query } as never,
     });
     started.start?.();
     return started;
