@@ -13,3 +13,8 @@ export function parseJson<T = unknown>(text: string, read = (value: unknown) => 
 export function sameJson<T>(a: T, b: T): boolean {
   return a === b || JSON.stringify(a) === JSON.stringify(b);
 }
+
+/** Compares the inputs of a computation by identity, which is much cheaper than `sameJson`. */
+export function sameItems(a: readonly unknown[], b: readonly unknown[] | undefined): boolean {
+  return a.length === b?.length && a.every((item, index) => item === b[index]);
+}

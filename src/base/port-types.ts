@@ -255,7 +255,7 @@ export interface Files {
    */
   device?(path: string): Promise<{ readonly resolved: string; readonly number: number } | undefined>;
   /**
-   * Reports the names that change in a directory, which must be in memory. The watch ends with `ended` if the directory
+   * Reports the names that change in a directory, which must be in memory or have just been examined. The watch ends with `ended` if the directory
    * is missing or removed.
    */
   watch?(directory: string, changed: (name: string) => void, ended: () => void): Cancel;

@@ -74,6 +74,9 @@ const KIB: Readonly<Record<string, number>> = {
 /** Returns undefined unless the text defines a named domain. Never throws. */
 export const parseDomain: (xml: string) => DomainDefinition | undefined = memoized(readDefinition);
 
+/** Empty unless the XML is that of an active guest. */
+export const domainId: (xml: string) => string = memoized((xml) => readTree(xml)?.attributes['id'] ?? '');
+
 function readDefinition(xml: string): DomainDefinition | undefined {
   const root = readTree(xml);
   if (root?.name !== 'domain' || textAt(root, 'name') === '') return undefined;

@@ -1,93 +1,98 @@
 /**
- * Detects changes to the files in which libvirt keeps the persistent and live definitions of guests, because libvirt
- * reports no event for a snapshot or for most `--config` changes. It replaces a file by renaming a new one, so the files are
- * read only after their directory has changed.
+ * Detects changes to the files in which libvirt keeps the definitions and the snapshots of QEMU guests, because libvirt
+ * reports no event for a snapshot or for most `--config` changes.
  */
-import { checksum } from '#src/base/checksum.ts';
 import { type Cancel, type Files, readTextOrEmpty } from '#src/base/ports.ts';
 
+/** No method rejects. */
 export interface GuestFiles {
-  /** Checks the directories. Call this once per second. The result increases if a file may have changed. Never rejects. */
-  check(): Promise<number>;
-  /** A checksum of the guest's files that is no older than the last check, and empty if there are none. Never rejects. */
-  digest(guest: string): Promise<string>;
+  /** Starts the watches that are missing, and detects the changes that they have not reported. */
+  check(): Promise<void>;
+  /** Whether changes are reported without a check. */
+  isWatched(): boolean;
+  /** Detects the changes of snapshot metadata, which is not watched. */
+  checkSnapshots(): Promise<void>;
+  /** The guest's stored definition, if it was written after libvirt had started. */
+  newerFile(guest: string): Promise<string | undefined>;
   stop(): void;
 }
 
+interface Directory {
+  readonly path: string;
+  /** The timestamp at the last check, and the number of events before it. */
+  checked?: { readonly time: number; readonly events: number };
+  events: number;
+  isWatched?: boolean;
+  unwatch?: Cancel | undefined;
+}
+
+const STORED = '/etc/libvirt/qemu';
 const RUNNING = '/run/libvirt/qemu';
-const DIRECTORIES = ['/etc/libvirt/qemu', RUNNING];
-/** libvirt creates this file when it starts, and it then loads any definitions that were changed without it. */
+/** Each of these has a directory for each guest that has had such metadata. */
+const SNAPSHOTS = ['snapshot', 'checkpoint'].map((kind) => `/var/lib/libvirt/qemu/${kind}`);
+/** libvirt writes this file when it starts, and it then loads any definitions that were changed without it. */
 const DRIVER_PID = 'driver.pid';
+/** The kernel drops events only after it has queued more than this, and Node.js does not report that. */
+const MAY_OVERFLOW = 10_000;
 
-/** `changed` is called without a check for the file of a running guest. */
+/** `changed` is called without a name if any guest may have changed. */
 export function createGuestFiles(
-  files: Pick<Files, 'read' | 'stat' | 'watch'>,
-  changed: (guest: string) => void = () => {},
+  files: Pick<Files, 'read' | 'stat' | 'list' | 'watch'>,
+  changed: (guest?: string) => void,
 ): GuestFiles {
-  let unwatch: Cancel | undefined;
+  const directories: readonly Directory[] = [STORED, RUNNING].map((path) => ({ path, events: 0 }));
+  const snapshotTimes = new Map<string, number>();
   let isStopped = false;
-  const digests = new Map<string, Promise<string>>();
-  let checking: Promise<number> | undefined;
-  let lastTimes: readonly number[] = [];
-  let isSteady = false;
-  let hasEvents = false;
-  let generation = 0;
 
-  /** Returns NaN if the time is unknown. */
-  async function changeTime(directory: string): Promise<number> {
-    const found = await files.stat(directory).catch(() => ({ changed: undefined }));
-    return found === undefined ? 0 : (found.changed ?? Number.NaN);
-  }
+  /** Returns 0 if the time is unknown. */
+  const changeTime = async (path: string): Promise<number> =>
+    (await files.stat(path).catch(() => undefined))?.changed ?? 0;
 
-  function onChange(name: string): void {
-    hasEvents = true;
-    if (name === DRIVER_PID) isSteady = false;
-    if (!name.endsWith('.xml')) return;
-    generation += 1;
-    const guest = name.slice(0, -'.xml'.length);
-    digests.delete(guest);
-    changed(guest);
-  }
-
-  async function check(): Promise<number> {
-    const times = await Promise.all(DIRECTORIES.map(changeTime));
-    const [stored, running] = times.map((time, index) => time === lastTimes[index]);
-    // The events name the files that have changed. A change without any shows that they were lost.
-    const isSame = stored === true && (running === true || (hasEvents && unwatch !== undefined));
-    if (times.at(-1) !== 0 && !isStopped)
-      unwatch ??= files.watch?.(RUNNING, onChange, () => {
-        unwatch = undefined;
-      });
-    // Two changes can have the same timestamp, so the files are read once more after the last visible change.
-    if (!isSame || !isSteady) {
-      digests.clear();
-      generation += 1;
+  function watch(directory: Directory): Cancel | undefined {
+    function onChange(name: string): void {
+      if (++directory.events % MAY_OVERFLOW === 0 || name === DRIVER_PID) changed();
+      else if (name.endsWith('.xml')) changed(name.slice(0, -'.xml'.length));
     }
-    [lastTimes, isSteady, hasEvents, checking] = [times, isSame, false, undefined];
-    return generation;
+    return files.watch?.(directory.path, onChange, () => {
+      const { isWatched } = directory;
+      directory.isWatched = false;
+      directory.unwatch = undefined;
+      if (isWatched) changed();
+    });
   }
 
-  async function read(guest: string): Promise<string> {
-    const paths = [
-      `${RUNNING}/${DRIVER_PID}`,
-      ...DIRECTORIES.map((directory) => `${directory}/${guest}.xml`),
-    ];
-    const [pid, ...texts] = await Promise.all(paths.map((path) => readTextOrEmpty(files, path)));
-    return texts.join('') === '' ? '' : checksum(JSON.stringify([pid, texts]));
+  async function check(directory: Directory): Promise<void> {
+    const { path, checked, events, isWatched: wasWatched = false } = directory;
+    // The watch is a synchronous call, which needs no disk once the directory has been examined.
+    if (!wasWatched && (await changeTime(path)) > 0 && !isStopped) directory.unwatch ??= watch(directory);
+    const time = await changeTime(path);
+    directory.isWatched = directory.unwatch !== undefined;
+    directory.checked = { time, events };
+    // libvirt replaces a file by renaming a new one, which changes the directory.
+    const isLost = time !== checked?.time && (!wasWatched || directory.events === checked?.events);
+    if (isLost || directory.isWatched !== wasWatched) changed();
   }
 
   return {
-    check() {
-      checking ??= check();
-      return checking;
+    check: async () => void (await Promise.all(directories.map(check))),
+    isWatched: () => directories.every(({ isWatched }) => isWatched),
+    async checkSnapshots() {
+      for (const parent of SNAPSHOTS)
+        for (const guest of await files.list(parent).catch(() => [])) {
+          const path = `${parent}/${guest}`;
+          const time = await changeTime(path);
+          if (time !== snapshotTimes.get(path)) changed(guest);
+          snapshotTimes.set(path, time);
+        }
     },
-    async digest(guest) {
-      await checking;
-      return digests.getOrInsertComputed(guest, read);
+    async newerFile(guest) {
+      const path = `${STORED}/${guest}.xml`;
+      const [written, started] = [await changeTime(path), await changeTime(`${RUNNING}/${DRIVER_PID}`)];
+      return written > started ? readTextOrEmpty(files, path) : undefined;
     },
     stop() {
       isStopped = true;
-      unwatch?.();
+      for (const { unwatch } of directories) unwatch?.();
     },
   };
 }

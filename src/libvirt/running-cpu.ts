@@ -3,9 +3,8 @@
  * the guest has detected. The first report for each QEMU process is therefore kept in a note, which survives a daemon restart.
  */
 import { type Files, readTextOrEmpty } from '#src/base/ports.ts';
-import { readTree } from '#src/base/xml/tree.ts';
 import { type Cpu, type HostCpu, isComparable, queryHostCpu } from './cpu-features.ts';
-import { type DomainDefinition, parseDomain } from './domain-xml.ts';
+import { type DomainDefinition, domainId, parseDomain } from './domain-xml.ts';
 import type { Virsh } from './virsh.ts';
 
 export interface CpuNotes {
@@ -20,7 +19,7 @@ export interface RunningCpu {
 
 /** Undefined if the guest is off, is not wanted, or has a CPU that cannot be compared. Never rejects. */
 export async function runningCpu(
-  { runDirectory, ports: { files } }: CpuNotes,
+  notes: CpuNotes,
   virsh: Virsh,
   name: string,
   isWanted: (domain: DomainDefinition) => boolean = () => true,
@@ -28,9 +27,18 @@ export async function runningCpu(
   const live = await virsh(['dumpxml', '--domain', name]);
   if (live.kind !== 'done') return new Error(live.message);
   const domain = parseDomain(live.stdout);
-  const id = readTree(live.stdout)?.attributes['id'];
-  if (domain === undefined || id === undefined || !isComparable(domain) || !isWanted(domain))
-    return undefined;
+  return domain && isWanted(domain) ? cpuOfLive(notes, virsh, name, live.stdout) : undefined;
+}
+
+/** Like runningCpu, for a caller that has the guest's live XML. */
+export async function cpuOfLive(
+  { runDirectory, ports: { files } }: CpuNotes,
+  virsh: Virsh,
+  name: string,
+  live: string,
+): Promise<RunningCpu | Error | undefined> {
+  const [domain, id] = [parseDomain(live), domainId(live)];
+  if (domain === undefined || id === '' || !isComparable(domain)) return undefined;
   // libvirt reuses IDs after its own restart.
   const instance = `${id} ${await readTextOrEmpty(files, `/run/libvirt/qemu/${name}.pid`)}`;
   const directory = `${runDirectory}/cpus`;

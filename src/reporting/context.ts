@@ -71,6 +71,7 @@ export function createContext(
     // The spread evaluates the getters, so that the status part is blamed for their faults.
     status: () =>
       others.use('status', (status) => ({ ...status.document() })) ?? summary(state, clock.wall()),
+    recentStatus: () => others.use('status', (status) => status.recent()) ?? summary(state, clock.wall()),
     async write(values) {
       const epoch = state.view?.epoch;
       if (epoch === undefined) return false;

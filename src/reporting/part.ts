@@ -2,7 +2,7 @@
 import type { HostFacts, NeededPort } from '#src/api/types/host-facts.ts';
 import type { GatherReport } from '#src/api/types/report.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import type { Host, Log, Taps, Webhooks } from '#src/base/ports.ts';
+import type { Host, Log, Millis, Taps, Webhooks } from '#src/base/ports.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { HostCheck } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -16,6 +16,10 @@ import type { PeerView } from '#src/membership/peer-view.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { ExtraChecks, RequirementsResult } from '#src/preflight/service-fitness.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
+
+/** A timer of a part waits for a copy of the core's state. The timers that end at a multiple of this share one. */
+export const STEP_MS: Millis = 5_000;
+export const POLL_MS: Millis = 10_000;
 
 /** The parts' own access to the host. A simulated host lacks most of the optional entries. */
 export interface ReportingHost {
@@ -73,6 +77,8 @@ export interface PartContext
   peer(id: NodeId): PeerView | undefined;
   /** The status document, or the core's summary while the status part is stopped. */
   status(): StatusDocument;
+  /** Like `status`, for a periodic check. The measurements of the heartbeats may be a minute old. */
+  recentStatus(): StatusDocument;
   /** As the coordinator, stores the part's own records. Resolves with false if the view has ended. */
   write(values: ReadonlyMap<string, unknown>): Promise<boolean>;
   /** The ledger as it will be once the part's pending writes are stored. */
@@ -84,6 +90,8 @@ export interface Part<Name extends PartName> extends Omit<Monitor, 'peerChanged'
   readonly methods: Methods<Name>;
   /** Unlike `warnings`, these are not published to the other members. */
   localWarnings?(): readonly Condition[];
+  /** Reads what has no events. All parts share one round every POLL_MS, which skips a part that is still reading. */
+  poll?(): void | Promise<void>;
   peerCrashed?(node: NodeId): void;
   event?(notice: Omit<Extract<Notice, { kind: 'event' }>, 'kind'>): void;
 }

@@ -1,6 +1,7 @@
 /** Runs the reporting parts. A part that throws or rejects is stopped and reported to the core, and the others continue. */
 import { invoke } from '#src/api/operation.ts';
-import { afterPeriod, type Clock } from '#src/base/ports.ts';
+import { afterPeriod, type Clock, type Millis } from '#src/base/ports.ts';
+import { createLoop } from '#src/cluster/base/monitor.ts';
 import {
   type Actions,
   type Core,
@@ -12,7 +13,7 @@ import {
 } from '#src/cluster/reporter/contract.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { createContext } from './context.ts';
-import type { OtherParts, ReportingHost } from './part.ts';
+import { type OtherParts, POLL_MS, type ReportingHost } from './part.ts';
 import { REGISTRY } from './registry.ts';
 
 /** One run of a part, from its start until its first fault. */
@@ -38,6 +39,7 @@ type AnyPart = ReturnType<(typeof REGISTRY)[PartName]>;
 
 interface ActiveRun extends Run {
   part?: AnyPart;
+  isPolling?: boolean;
   /** The functions that reject the unanswered calls. */
   readonly calls: Set<(error: unknown) => void>;
 }
@@ -46,6 +48,8 @@ export function createRunner(core: Core, host: ReportingHost, within: Within = (
   const runs = new Map<PartName, ActiveRun>();
   const memos = new Map<PartName, Map<string, unknown>>();
   const isActive = (run: Run): boolean => runs.get(run.name) === run;
+
+  const polls = createLoop(host.ports.clock, pollAll, POLL_MS);
 
   function guarded<T>(run: Run, work: () => T): T | undefined {
     try {
@@ -71,6 +75,19 @@ export function createRunner(core: Core, host: ReportingHost, within: Within = (
     } catch {
       // The first fault has been reported, and the part's timers and requests no longer have any effect.
     }
+  }
+
+  function pollAll(): Millis {
+    for (const run of runs.values()) {
+      if (run.isPolling || run.part?.poll === undefined) continue;
+      run.isPolling = true;
+      void guarded(run, () =>
+        Promise.resolve(run.part?.poll?.()).then(() => {
+          run.isPolling = false;
+        }, run.fail),
+      );
+    }
+    return POLL_MS;
   }
 
   function collect(find: (part: AnyPart) => readonly Condition[] | undefined): readonly Condition[] {
@@ -106,6 +123,7 @@ export function createRunner(core: Core, host: ReportingHost, within: Within = (
       isActive(run) ? core.act(name, action, args) : new Promise(() => {}),
     );
     runs.set(name, run);
+    if (core.state.isStarted) polls.start();
     guarded(run, () => {
       run.part = REGISTRY[name](
         createContext({ ...host, ports: { ...ports, clock } }, core, actions, others, memosOf(name)),
@@ -121,6 +139,7 @@ export function createRunner(core: Core, host: ReportingHost, within: Within = (
       if (culprit !== 'reporter' && !runs.has(culprit)) start(culprit);
     },
     notify(notice) {
+      if (notice.kind === 'start') polls.start();
       for (const name of runs.keys()) withPart(name, (part) => deliver(part, notice));
     },
     call(name, method, args, encode) {
@@ -138,6 +157,7 @@ export function createRunner(core: Core, host: ReportingHost, within: Within = (
     use: others.use,
     warnings,
     stop() {
+      polls.stop();
       for (const name of runs.keys()) withPart(name, (part) => part.stop?.());
     },
   };

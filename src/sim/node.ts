@@ -63,6 +63,7 @@ export class SimulatedNode extends Node {
     this.#isRestarting = true;
     this.breakParts(PART_NAMES.filter((name) => !this.#broken.has(name)))();
     this.#isRestarting = false;
+    void this.reporter.stop();
     this.reporter = this.#createRunner();
     for (const name of PART_NAMES) this.reporter.enable(name);
   }

@@ -1,132 +1,160 @@
-/** The periodic checks ask libvirt about a guest only after a change, and still notice each change at their next round. */
-import { expect, test } from 'vitest';
-import { createLibvirtModel } from '#src/libvirt/model.ts';
-import type { Virsh } from '#src/libvirt/virsh.ts';
+/** The model asks libvirt about a guest only after a change, and reports each change to its observers. */
+import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { expect, onTestFinished, test } from 'vitest';
+import { createFiles } from '#src/host/files.ts';
+import { createGuestFiles } from '#src/libvirt/guest-files.ts';
+import { fakeHost, pass, RUNNING, STORED } from './fake-host.ts';
 
-const [STORED, RUNNING] = ['/etc/libvirt/qemu', '/run/libvirt/qemu'];
-const MINUTE = 60_000;
-
-async function host() {
-  const state = {
-    now: 0,
-    isUp: true,
-    hasEvents: true,
-    memory: 1,
-    calls: [] as string[],
-    reads: [] as string[],
-  };
-  const texts = new Map<string, string>();
-  const times = new Map([STORED, RUNNING].map((directory) => [directory, 1]));
-  let report = (_name: string) => {};
-  const model = createLibvirtModel({
-    clock: { now: () => state.now, wall: () => state.now },
-    files: {
-      stat: async (path) => ({ size: 0, mode: 0, uid: 0, kind: 'directory', changed: times.get(path) ?? 0 }),
-      async read(path) {
-        state.reads.push(path);
-        return Buffer.from(texts.get(path) ?? '');
-      },
-      watch(_directory, changed) {
-        report = changed;
-        return () => {};
-      },
-    },
-  });
-  const virsh: Virsh = async ([verb = '']) => {
-    state.calls.push(verb);
-    if (!state.isUp) return { kind: 'silent', message: 'down', missing: false, late: false };
-    return { kind: 'done', stdout: verb === 'list' ? '' : `<domain>${state.memory}</domain>` };
-  };
-  function write(directory: string, name: string) {
-    texts.set(`${directory}/${name}`, `written at ${state.now}`);
-    times.set(directory, state.now + 2);
-    if (directory === RUNNING && state.hasEvents) report(name);
-  }
-  async function pass(ms: number) {
-    for (const end = state.now + ms; state.now < end;) {
-      state.now += 1_000;
-      await model.check();
-    }
-  }
-  async function memoryOf(guest = 'g1') {
-    const { found } = await model.current(virsh, guest);
-    return found.kind === 'known' ? Number(found.definition.replaceAll(/\D/g, '')) : found.kind;
-  }
+/** Its observer reads the guests after each notice. */
+async function host(options?: Parameters<typeof fakeHost>[0]) {
+  const given = fakeHost(options);
+  const { model, virsh, write, state } = given;
+  const read = (guest?: string) =>
+    Promise.all((guest ? [guest] : ['g1', 'g2']).map((one) => model.current(virsh, one)));
+  model.listen((guest) => void read(guest));
   for (const guest of ['g1', 'g2']) write(STORED, `${guest}.xml`);
-  await pass(3_000);
-  await Promise.all(['g1', 'g2'].map(memoryOf));
-  await pass(30_000);
-  Object.assign(state, { calls: [], reads: [] });
-  return { state, model, virsh, write, pass, memoryOf };
+  await pass(31_000);
+  await read();
+  state.calls = [];
+  const memoryOf = (guest = 'g1') => Number(/\d+/.exec(model.guests().get(guest)?.definition ?? ''));
+  return { ...given, read, memoryOf };
 }
 
-test('unchanged guests share one call, and keep the time of their reading', async () => {
-  const { state, model, virsh, memoryOf } = await host();
-  expect([await memoryOf('g1'), await memoryOf('g2'), await model.isSaved(virsh, 'g1')]).toEqual([
-    1,
-    1,
-    false,
-  ]);
-  expect((await model.current(virsh, 'g1')).readAt).toBe(3_000);
-  expect(state).toMatchObject({ calls: ['list'], reads: [] });
+test('unchanged guests share one call per round, and keep their state', async () => {
+  const { state, model, read } = await host();
+  const before = model.guests();
+  await pass(60_000);
+  await read();
+  expect(state.calls).toEqual(['list', 'list']);
+  expect(model.guests()).toBe(before);
+  expect(model.validAge()).toBeGreaterThan(60_000);
 });
 
-test('an event makes only its guest outdated, without a check', async () => {
-  const { state, write, pass, memoryOf } = await host();
-  state.memory = 2;
-  write(RUNNING, 'g1.xml');
-  expect(await memoryOf('g1')).toBe(2);
-  await pass(2_000);
-  expect(await memoryOf('g2')).toBe(1);
-  expect(state.reads.filter((path) => path.includes('g2'))).toEqual([]);
+test.each([STORED, RUNNING])(
+  'an event in %s is followed immediately, for its guest only',
+  async (directory) => {
+    const { state, model, write, memoryOf } = await host();
+    state.memory = 2;
+    write(directory, 'g1.xml');
+    await pass(0);
+    expect(model.validAge()).toBeLessThanOrEqual(0);
+    await pass(60_000);
+    expect([memoryOf('g1'), memoryOf('g2')]).toEqual([2, 1]);
+  },
+);
+
+type Host = Awaited<ReturnType<typeof host>>;
+
+test.each<readonly [string, (given: Host) => void]>([
+  ['a restart of libvirt', ({ write }) => write(RUNNING, 'driver.pid', '7', false)],
+  ['the end of a watch', ({ watches }) => watches.get(RUNNING)?.ended()],
+  [
+    'an overflow of the events',
+    ({ write }) => {
+      for (let count = 0; count < 16_384; count += 1) write(RUNNING, 'other.pid');
+    },
+  ],
+])('%s makes all guests outdated immediately', async (_, inject) => {
+  const given = await host();
+  given.state.memory = 2;
+  inject(given);
+  await pass(0);
+  expect([given.memoryOf('g1'), given.memoryOf('g2')]).toEqual([2, 2]);
 });
 
 test.each([
-  ['a new definition', STORED, 'g1.xml', true],
-  ['a change whose event was lost', RUNNING, 'g1.xml', false],
-  ['a restart of libvirt', RUNNING, 'driver.pid', true],
-  ['a restart of libvirt whose event was lost', RUNNING, 'driver.pid', false],
-])('%s is noticed at the next check', async (_what, directory, name, hasEvents) => {
-  const { state, model, write, pass, memoryOf } = await host();
-  expect(model.validAge()).toBeGreaterThan(0);
-  Object.assign(state, { memory: 2, hasEvents });
-  write(directory, name);
-  await pass(1_000);
-  expect(await memoryOf()).toBe(2);
-  expect(model.validAge()).toBeLessThanOrEqual(0);
+  ['without a watch', false, 1_000],
+  ['whose event was lost', true, 30_000],
+])('a change %s is found by the next check', async (_, canWatch, within) => {
+  const { state, write, memoryOf } = await host({ canWatch });
+  Object.assign(state, { memory: 2, hasEvents: false });
+  write(RUNNING, 'g1.xml');
+  await pass(within);
+  expect(memoryOf()).toBe(2);
 });
 
-test("this node's own definition is read before the files are checked, so that the previous one is no edit", async () => {
+test.each([
+  ['replaced', true, 0],
+  ['replaced', true, 100_000],
+  ['overwritten', false, 100_000],
+])(
+  'a file that was %s manually is noticed within 30 s after a reload (%s, %d)',
+  async (_, isReplaced, wait) => {
+    const { state, write, memoryOf } = await host();
+    write(STORED, 'g1.xml', '<domain><memory>2</memory></domain>', isReplaced);
+    await pass(wait);
+    expect(memoryOf()).toBe(1);
+    state.memory = 2;
+    await pass(30_000);
+    expect(memoryOf()).toBe(2);
+  },
+);
+
+test('a change of the snapshot metadata is reported within 30 s', async () => {
+  const { model, write } = await host();
+  const changed: unknown[] = [];
+  model.listen((guest) => changed.push(guest));
+  write('/var/lib/libvirt/qemu/snapshot/g1', 'before.xml');
+  await pass(30_000);
+  expect(changed).toEqual(['g1']);
+  await pass(60_000);
+  expect(changed).toEqual(['g1']);
+});
+
+test('a libvirt that hangs is a state of each guest within 30 s, which keeps its last definition', async () => {
+  const { state, model, read, memoryOf } = await host();
+  state.isUp = false;
+  await pass(30_000);
+  expect([model.guests().get('g1')?.isSilent, memoryOf(), model.isCurrent('g1')]).toEqual([true, 1, false]);
+  state.isUp = true;
+  await read();
+  expect(model.guests().get('g1')?.isSilent).toBeUndefined();
+});
+
+test('a change that no file shows is found by a fresh reading, and otherwise by the complete one', async () => {
   const { state, model, virsh, memoryOf } = await host();
   state.memory = 2;
-  await model.changing(virsh, 'g1')(['define', '/dev/stdin']);
-  expect(await memoryOf()).toBe(2);
+  await model.fresh(virsh, 'g1');
+  expect([memoryOf('g1'), memoryOf('g2')]).toEqual([2, 1]);
+  await pass(5 * 60_000);
+  expect(memoryOf('g2')).toBe(2);
 });
 
-test('a libvirt that does not respond is not hidden by an earlier reading', async () => {
-  const { state, memoryOf } = await host();
-  state.isUp = false;
-  expect(await memoryOf()).toBe('silent');
-});
-
-test('a change that no file shows is found by a fresh reading, and otherwise within five minutes', async () => {
-  const { state, model, virsh, pass, memoryOf } = await host();
+test.each([{ isAlone: false }, { canWatch: false }])('no reading is reused with %j', async (options) => {
+  const { state, model, read, memoryOf } = await host(options);
   state.memory = 2;
-  expect((await model.fresh(virsh, 'g1')).found).toMatchObject({ definition: '<domain>2</domain>' });
-  expect([await memoryOf('g1'), await memoryOf('g2')]).toEqual([2, 1]);
-  await pass(5 * MINUTE);
-  expect(await memoryOf('g2')).toBe(2);
+  await read();
+  expect([memoryOf(), model.validAge()]).toEqual([2, 0]);
 });
 
-test('a guest without files, as under Xen, is read each time', async () => {
-  const { state, memoryOf } = await host();
-  await memoryOf('xen');
-  state.memory = 2;
-  expect(await memoryOf('xen')).toBe(2);
-});
-
-test('no earlier reading is valid while the files are not checked', async () => {
-  const { state, model } = await host();
-  state.now += 10_000;
-  expect(model.validAge()).toBe(0);
+test('a real watch reports a change, also after libvirt has recreated its directory', async () => {
+  const root = mkdtempSync(`${tmpdir()}/picket-watch-`);
+  const directory = `${root}/qemu`;
+  const real = createFiles();
+  const changed: unknown[] = [];
+  const files = createGuestFiles(
+    {
+      ...real,
+      stat: () => real.stat(directory),
+      watch: (_, ...listeners) => real.watch?.(directory, ...listeners) ?? (() => {}),
+    },
+    (guest) => changed.push(guest),
+  );
+  onTestFinished(() => {
+    files.stop();
+    rmSync(root, { recursive: true });
+  });
+  function store(guest: string): readonly unknown[] {
+    writeFileSync(`${directory}/${guest}.xml.new`, '');
+    renameSync(`${directory}/${guest}.xml.new`, `${directory}/${guest}.xml`);
+    return changed;
+  }
+  mkdirSync(directory);
+  await files.check();
+  store('g1');
+  await expect.poll(() => changed).toContain('g1');
+  rmSync(directory, { recursive: true });
+  mkdirSync(directory);
+  await expect.poll(() => files.check().then(() => store('g2'))).toContain('g2');
 });

@@ -71,7 +71,8 @@ export function readTree(xml: string): XmlNode | undefined {
   }
 }
 
-const MAX_MEMOIZED = 256;
+/** The stored and the live definitions of several hundred guests must fit. */
+const MAX_MEMOIZED = 1_024;
 /** Several checks of a start read the same definition. Only a few trees are kept, because they are large. */
 const parseRecent = memoized(parseTree, 16);
 

@@ -10,7 +10,6 @@ import type { AgentRegistry } from '#src/config/agent.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
 import { type DiskUse, dataFileUses, guestDiskUses } from '#src/libvirt/disk-uses.ts';
-import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { createLibvirtModel, type LibvirtModel } from '#src/libvirt/model.ts';
 import { isStandIn, SCRATCH } from '#src/libvirt/stand-in-name.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
@@ -25,7 +24,7 @@ import {
 } from '#src/preflight/disks/conflicts.ts';
 import { createDiskIdentities, type DiskIdentities } from '#src/preflight/disks/identity.ts';
 import { error } from '#src/preflight/guests/findings.ts';
-import { libvirtOf, libvirtUri } from '#src/preflight/guests/local-definition.ts';
+import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { admit, guardDisks } from './admission.ts';
 import { createLocalUsers } from './local-users.ts';
 import { usesOnlyDrbd } from './only-drbd.ts';
@@ -82,13 +81,11 @@ export function createDiskManager(deps: DiskManagerDeps): DiskManager {
   const ledger = (): Ledger => deps.membership().agreement.ledger;
   const hasLibvirt = guestsDirectory !== undefined;
   const model = createLibvirtModel(ports);
-  let isQemu = false;
 
   /** A query would activate libvirt's socket, so a cluster without guests makes none while no guest is running. */
   async function libvirt(): Promise<Virsh | undefined> {
     if (!hasLibvirt) return undefined;
     const [managed] = guestsOf(config()).values();
-    isQemu = managed !== undefined && (await libvirtUri(ports, managed.resource.attributes)) === QEMU_URI;
     if (managed !== undefined) return libvirtOf(ports, managed.resource.attributes);
     const files = await ports.files.list('/run/libvirt/qemu').catch(() => []);
     return files.some((name) => name.endsWith('.xml')) ? libvirtOf(ports, {}) : undefined;
@@ -110,7 +107,7 @@ export function createDiskManager(deps: DiskManagerDeps): DiskManager {
   });
   const identities = createDiskIdentities({ ...ports, nodeName: self.name, volumePath });
   const sources = { ...deps, self: self.id, ledger, configured, local, identities };
-  const survey = createDiskSurvey({ ...sources, validAge: () => (isQemu ? model.validAge() : 0) });
+  const survey = createDiskSurvey({ ...sources, validAge: model.validAge });
   const parts = { ...sources, survey };
   const watch = createDiskWatch({
     ...parts,

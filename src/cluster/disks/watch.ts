@@ -1,5 +1,6 @@
 /** Reports the disk conflicts that no start could prevent, such as those from `virsh edit` and `virsh attach-disk`. */
-import { afterPeriod, type Cancel, type Millis } from '#src/base/ports.ts';
+import { createAlarm } from '#src/base/alarm.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { isTakingOver } from '#src/cluster/ledger/takeover.ts';
@@ -7,8 +8,7 @@ import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { run, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
+import type { NodeId } from '#src/membership/types.ts';
 import {
   conflictRemedy,
   type DiskConflict,
@@ -26,7 +26,7 @@ export interface DiskWatchDeps extends AdmissionDeps {
 }
 
 export interface DiskWatch {
-  /** Call this when the ledger or the configuration has changed. */
+  /** Call this when the ledger, the view or the configuration has changed. */
   follow(): void;
   /** Updates the warnings now. */
   refresh(): Promise<void>;
@@ -55,9 +55,9 @@ export function createDiskWatch(deps: DiskWatchDeps): DiskWatch {
   const { clock, config, ledger, configured, survey } = deps;
   let warnings: readonly Condition[] = [];
   let checked = { fingerprint: '', until: 0 };
-  let seen: { readonly ledger: Ledger; readonly config: ClusterConfig } | undefined;
-  let timer: Cancel | undefined;
-  let isStopped = false;
+  let isChecking = false;
+  const alarm = createAlarm(clock, TICK, () => void checkIfDue());
+  const hasDisks = (): boolean => configured.resources(config()).length > 0;
 
   /** Changes when a resource, its definition, its disks in use or its state changes. */
   function fingerprint(): string {
@@ -75,46 +75,39 @@ export function createDiskWatch(deps: DiskWatchDeps): DiskWatch {
     return survey.compare(users, users, maxAge);
   }
 
-  async function check(): Promise<void> {
-    const isSame = seen?.ledger === ledger() && seen.config === config();
-    if (!isSame && clock.now() < checked.until && isTakingOver(ledger(), config(), deps.self)) return;
-    const current = isSame ? checked.fingerprint : fingerprint();
-    seen = { ledger: ledger(), config: config() };
+  async function check(current: string): Promise<void> {
     const isChanged = current !== checked.fingerprint;
-    if (!isChanged && clock.now() < checked.until) return;
     await configured.load(config(), !isChanged || checked.fingerprint === '');
     await deps.store(configured.list(config()).filter(({ isEligible }) => isEligible));
     // An earlier result may include a user that has stopped since, so a conflict is confirmed.
     const isSuspected = warnings.length > 0 || (await conflicts(isChanged ? TICK : INTERVAL)).length > 0;
     warnings = isSuspected ? (await conflicts(0)).map(conflictWarning) : [];
-    checked = { fingerprint: current, until: clock.now() + (isSuspected ? CONFLICT_INTERVAL : INTERVAL) };
+    const interval = isSuspected ? CONFLICT_INTERVAL : INTERVAL;
+    checked = { fingerprint: current, until: Math.floor((clock.now() + interval) / TICK) * TICK };
   }
 
-  async function tick(): Promise<void> {
-    if (deps.isMember()) await check();
-    timer = undefined;
-    follow();
-  }
-
-  function follow(): void {
-    if (isStopped || timer !== undefined) return;
-    if (configured.resources(config()).length > 0) timer = afterPeriod(clock, TICK, () => void tick());
-    else {
-      warnings = [];
-      void deps.store(undefined);
-    }
+  async function checkIfDue(): Promise<void> {
+    const isDue = (): boolean =>
+      clock.now() >= checked.until ||
+      (fingerprint() !== checked.fingerprint && !isTakingOver(ledger(), config(), deps.self));
+    if (isChecking || !deps.isMember() || !hasDisks()) return;
+    isChecking = isDue();
+    if (isChecking) await check(fingerprint());
+    isChecking = false;
+    alarm.set(isDue() ? undefined : checked.until);
   }
 
   return {
-    follow,
+    follow() {
+      if (hasDisks()) return alarm.set();
+      warnings = [];
+      void deps.store(undefined);
+    },
     async refresh() {
-      if (timer !== undefined) warnings = (await conflicts(0)).map(conflictWarning);
+      if (hasDisks()) warnings = (await conflicts(0)).map(conflictWarning);
     },
     warnings: () => warnings,
-    stop() {
-      isStopped = true;
-      timer?.();
-    },
+    stop: alarm.stop,
   };
 }
 

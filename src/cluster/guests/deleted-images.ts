@@ -2,9 +2,10 @@
 import { type Clock, type Files, type Millis, waitAtMost } from '#src/base/ports.ts';
 import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
+import { domainId } from '#src/libvirt/domain-xml.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import type { DiskIdentities } from '#src/preflight/disks/identity.ts';
-import { domainId, isSourceOf } from './device-check.ts';
+import { isSourceOf } from './device-check.ts';
 
 export interface DeletedImagesDeps {
   readonly nodeName: string;

@@ -13,7 +13,6 @@ import {
   readTextOrEmpty,
   waitAtMost,
 } from '#src/base/ports.ts';
-import { memoized, readTree } from '#src/base/xml/tree.ts';
 import type { DeviceObstacle } from '#src/cluster/base/call-schemas.ts';
 import {
   acceptedReplacements,
@@ -24,6 +23,7 @@ import {
 } from '#src/cluster/ledger/guest-records.ts';
 import { type DiskImage, diskImages } from '#src/libvirt/disk-images.ts';
 import { guestDiskUses } from '#src/libvirt/disk-uses.ts';
+import { domainId } from '#src/libvirt/domain-xml.ts';
 import { runScript } from '#src/libvirt/shell.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import {
@@ -103,8 +103,6 @@ const START_WAIT: Millis = 10_000;
 /** How long the device number of an open disk is reused for reading its size. */
 const NUMBER_AGE: Millis = 10 * 60_000;
 const SECTOR_BYTES = 512;
-
-export const domainId = memoized((xml) => readTree(xml)?.attributes['id'] ?? '');
 
 export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
   const { nodeName, ledger, identities, clock } = deps;

@@ -18,7 +18,7 @@ import {
   type TextReport,
   type UsageRecord,
 } from '#src/cluster/ledger/guest-records.ts';
-import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { isTakingOver } from '#src/cluster/ledger/takeover.ts';
 import { nodesToUpgrade } from '#src/cluster/ledger/upgrade.ts';
 import type { GuestActions } from '#src/cluster/reporter/contract.ts';
 import type { Supervisor } from '#src/cluster/reporter/supervisor.ts';
@@ -29,13 +29,14 @@ import type { Condition } from '#src/conditions/types.ts';
 import { heldGuests } from '#src/config/edit/held-guests.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
-import { type DomainDisk, parseDomain } from '#src/libvirt/domain-xml.ts';
+import { parseDomain } from '#src/libvirt/domain-xml.ts';
+import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { restrictMedia } from '#src/libvirt/private-media.ts';
 import { readGuest } from '#src/libvirt/read-guest.ts';
 import { sameMember } from '#src/membership/epoch.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
-import { definitionFile, libvirtOf, runsHere } from '#src/preflight/guests/local-definition.ts';
+import { definitionFile, libvirtOf, libvirtUri, runsHere } from '#src/preflight/guests/local-definition.ts';
 import { sweepStandIn } from '#src/preflight/guests/stand-in-removal.ts';
 import { providedFor } from '#src/preflight/provided.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
@@ -58,6 +59,7 @@ import { createStandbyInputs, type StandbyInputs } from './standby-inputs.ts';
 import { createStandbyResults, type StandbyResults, type StandbyResultsDeps } from './standby-results.ts';
 import { mayStartHere, objectionOf, type RunningReply } from './start-guard.ts';
 import { currentDefinition, storedState, synchronize } from './stored-state.ts';
+import { hasDefinitionFile } from './sync-context.ts';
 import { createSynchronizer, type Synchronizer } from './synchronizer.ts';
 import { createTextStore } from './text-store.ts';
 import { createGuestWarnings, type GuestWarningsDeps } from './warnings.ts';
@@ -68,7 +70,7 @@ export interface GuestManagerDeps
     Pick<GuestWarningsDeps, 'warn'>,
     Pick<StandbyResultsDeps, 'checked'> {
   readonly node: NodeDeps;
-  readonly reports: Pick<Supervisor, 'part'>;
+  readonly reports: Pick<Supervisor, 'part' | 'notify'>;
   readonly configManager: () => Pick<ConfigManager, 'localConfig' | 'redact'>;
   readonly disks: Pick<DiskManager, 'refresh' | 'claimForHook' | 'identities' | 'model'>;
   readonly orderExecutor: () => Pick<OrderExecutor, 'doubts'>;
@@ -117,8 +119,8 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   const ledger = (): Ledger => committedLedger(agreement());
   const epoch = (): Epoch | undefined => agreement().activeView?.epoch;
   const kept = (): ReadonlyMap<string, KeptGuest> => guestsOf(config());
-  const liveXml = new Map<string, string | undefined>();
-  let unmanagedXml: ReadonlyMap<string, string> = new Map();
+  const { model } = deps.disks;
+  const liveXml = (guest: string): string | undefined => model.guests().get(guest)?.live;
   const devices = createDeviceCheck({
     nodeName: node.self.name,
     ledger,
@@ -137,11 +139,11 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     );
   /** A second round confirms a finding, because a block job may just have switched the disk and deleted its former image. */
   async function deletedNow(guest: string): Promise<readonly string[]> {
-    if ((await deletedOf(guest, liveXml.get(guest))).length === 0) return [];
+    if ((await deletedOf(guest, liveXml(guest))).length === 0) return [];
     const round = await waitAtMost(clock, CONFIRM_TIMEOUT, synchronizer.sync(guest, 'flush'));
     return deletedOf(
       guest,
-      round === undefined || round.silent !== undefined ? liveXml.get(guest) : round.local?.live,
+      round === undefined || round.silent !== undefined ? liveXml(guest) : round.local?.live,
     );
   }
   const standbyResults = createStandbyResults({
@@ -195,11 +197,8 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   const meter = createMemoryMeter({
     ports,
     stored: storedDefinition,
-    live: (guest) => liveXml.get(guest),
+    model,
     foundSize: (guest, memoryMiB) => sizes.set(guest, memoryMiB),
-    foundUnmanaged(found) {
-      unmanagedXml = found;
-    },
   });
   const memory = createMemoryWatch({
     ...deps,
@@ -224,22 +223,26 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     return { ...figures, ...(migrationMiBps !== undefined && { migrationMiBps }) };
   }
   const networks = createGuestNetworks({ ports, guests: kept, definitionOf });
-  const warn = createGuestWarnings(deps);
+  const warnings = createGuestWarnings(deps);
   const standbyInputs = createStandbyInputs({
     ledger,
     store,
     devices,
-    deleted: (guest) => deletedOf(guest, liveXml.get(guest), RECENT),
-    running: () => [...liveXml, ...unmanagedXml],
+    deleted: (guest) => deletedOf(guest, liveXml(guest), RECENT),
+    local(name) {
+      const guest = kept().get(name);
+      return guest && !hasDefinitionFile(guest) ? model.guests().get(name)?.definition : undefined;
+    },
   });
   const installers = createInstallers();
+  let reported = model.guests();
   const synchronizer: Synchronizer = createSynchronizer({
     self: self.id,
     nodeName,
     ledger,
     store,
     peers,
-    model: deps.disks.model,
+    model,
     devices,
     isShared: (guest, source) =>
       isSharedDisk(
@@ -255,16 +258,14 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     emit: (event) => node.events.emit(event),
     guests: kept,
     isMember: () => epoch() !== undefined,
+    isTakingOver: () => isTakingOver(ledger(), config(), self.id),
+    hasWarning: warnings.hasWarning,
     polled(guest, round) {
-      if (round?.result.silent === undefined) liveXml.set(guest, round?.result.local?.live);
-      void networks.update(guest, liveXml.get(guest));
-      warn(guest, round);
+      void networks.update(guest, liveXml(guest));
+      warnings.polled(guest, round);
       if (installers.isDue(guest, round?.result.local)) void synchronizer.exclusive(guest, installers.retire);
-      standbyInputs.polled(
-        guest,
-        round?.result,
-        round?.context.hasFile ? undefined : round?.result.local?.definition,
-      );
+      if (reported !== model.guests()) deps.reports.notify({ kind: 'follow' });
+      reported = model.guests();
     },
   });
   const lifecycle: NodeGuestLifecycle = createGuestLifecycle({
@@ -281,6 +282,19 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     runsOn: async (guest) => (await askOthers(guest, START_TIMEOUT)).find(({ runs }) => runs)?.node,
     ports,
   });
+
+  let followed: ReturnType<typeof kept> | undefined;
+  /** A query would activate libvirt's socket, so the model makes none without a QEMU guest. */
+  async function followLibvirt(): Promise<void> {
+    const guests = kept();
+    if (followed === guests) return;
+    followed = guests;
+    const uris = await Promise.all(
+      guests.values().map(({ resource }) => libvirtUri(ports, resource.attributes)),
+    );
+    const qemu = uris.includes(QEMU_URI) ? await libvirtOf(ports, { hypervisor: 'qemu' }) : undefined;
+    if (followed === guests) model.follow(qemu, new Set(uris).size === 1);
+  }
 
   async function definitionOf(guest: ResourceConfig): Promise<string | undefined> {
     const record = guestRecord(agreement().ledger, guest.name);
@@ -323,12 +337,6 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   const stored = { ...deps, ledger, store, peers, synchronizer, ports, members };
   const definition: GuestManager['definition'] = (name) => currentDefinition(stored, name);
   const commit: GuestActions['commitEdit'] = (request) => commitEdit({ ...deps, record }, request);
-
-  function mediaOf({ service, resource }: KeptGuest): readonly DomainDisk[] {
-    const live = serviceEntry(ledger(), service)?.owner === self.id ? liveXml.get(resource.name) : undefined;
-    const disks = live === undefined ? [] : (parseDomain(live)?.disks ?? []);
-    return disks.filter(({ readonly, optional, source }) => readonly && !optional && source.startsWith('/'));
-  }
 
   const commands = deps.reports.part('guests');
   const inspections = new Set<Condition>();
@@ -373,12 +381,6 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
         }
         return found;
       },
-      liveMedia: () =>
-        new Map(
-          [...kept()]
-            .map(([name, guest]) => [name, mediaOf(guest)] as const)
-            .filter(([, media]) => media.length > 0),
-        ),
       synchronize: (guest) => synchronize(stored, guest),
       commitEdit: (request) =>
         deps.coordinator() === undefined ? deps.rpc().forward('guest-edit', request) : commit(request),
@@ -473,7 +475,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       );
       await notes.begin();
       await notes.managed(config());
-      synchronizer.start();
+      await followLibvirt();
     },
     onReport: (key, report) => void record(key, report),
     follow() {
@@ -481,12 +483,14 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       if (state === undefined) return;
       standbyResults.follow();
       lifecycle.follow();
+      void followLibvirt();
       synchronizer.follow();
       if (agreement().isCoordinator && epoch() !== undefined) forget();
     },
     stop() {
       memory.stop();
       synchronizer.stop();
+      model.stop();
       standbyResults.stop();
     },
   };

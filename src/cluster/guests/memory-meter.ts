@@ -6,7 +6,7 @@ import { readTextOrEmpty } from '#src/base/ports.ts';
 import type { KeptGuest } from '#src/config/guests.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { isXenHost } from '#src/libvirt/host-uri.ts';
-import { guestNames } from '#src/libvirt/stand-in-name.ts';
+import type { LibvirtModel } from '#src/libvirt/model.ts';
 import { type XenMemory, xenMemory } from '#src/libvirt/xl.ts';
 import { definitionFile, type GuestPorts, libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
@@ -15,12 +15,9 @@ export interface MemoryMeterDeps {
   readonly ports: GuestPorts;
   /** The cluster's stored definition of a guest, if there is one. Never rejects. */
   readonly stored: (guest: string) => Promise<string | undefined>;
-  /** The XML of a managed guest that is running here. */
-  readonly live: (guest: string) => string | undefined;
+  readonly model: Pick<LibvirtModel, 'current' | 'running' | 'guests'>;
   /** Receives the size of each managed guest. */
   readonly foundSize?: (guest: string, memoryMiB: number) => void;
-  /** Receives the XML of the unmanaged guests that are running here, by name. */
-  readonly foundUnmanaged?: (guests: ReadonlyMap<string, string>) => void;
 }
 
 /** Never rejects. */
@@ -35,36 +32,18 @@ function reserveMiB(totalMiB: number): number {
   return Math.min(totalMiB / 4, 512 + totalMiB / 32);
 }
 
-export function createMemoryMeter({
-  ports,
-  stored,
-  live,
-  foundSize,
-  foundUnmanaged,
-}: MemoryMeterDeps): MeasureMemory {
-  /** The sizes from the previous measurement, by XML, so that an idle node parses nothing. */
-  let parsed = new Map<string, Size | undefined>();
-  let previous = parsed;
-  /** The last successful readings, which still apply while libvirt does not respond. */
-  let unmanaged: ReadonlyMap<string, Size> = new Map();
-  const defined = new Map<string, Size | undefined>();
-  let xen: XenMemory | undefined;
+function sizeOf(xml: string | undefined): Size | undefined {
+  return xml === undefined ? undefined : parseDomain(xml);
+}
 
-  function sizeOf(xml: string | undefined): Size | undefined {
-    if (xml === undefined) return undefined;
-    const size = previous.get(xml) ?? parseDomain(xml);
-    parsed.set(xml, size);
-    return size;
-  }
+export function createMemoryMeter({ ports, stored, model, foundSize }: MemoryMeterDeps): MeasureMemory {
+  let xen: XenMemory | undefined;
 
   async function definedSize({ resource }: KeptGuest): Promise<Size | undefined> {
     const { name, attributes } = resource;
     const size = sizeOf(await stored(name)) ?? sizeOf((await definitionFile(ports, resource))?.xml);
-    if (size !== undefined) return size;
-    const answer = await (await libvirtOf(ports, attributes))(['dumpxml', '--inactive', '--domain', name]);
-    if (answer.kind !== 'silent')
-      defined.set(name, answer.kind === 'done' ? sizeOf(answer.stdout) : undefined);
-    return defined.get(name);
+    if (size === undefined) await model.current(await libvirtOf(ports, attributes), name);
+    return size ?? sizeOf(model.guests().get(name)?.definition);
   }
 
   async function guestSize(guest: KeptGuest): Promise<Size> {
@@ -72,7 +51,7 @@ export function createMemoryMeter({
     const configured = { memoryKiB: Math.max(0, Number(attributes['memory']) || 0) * 1024, hugePages: false };
     const next = (await definedSize(guest)) ?? configured;
     // A running guest keeps its size until it is restarted with a smaller definition.
-    const current = sizeOf(live(name));
+    const current = sizeOf(model.guests().get(name)?.live);
     const size = current !== undefined && current.memoryKiB > next.memoryKiB ? current : next;
     foundSize?.(name, mebibytes([size]));
     return size;
@@ -81,19 +60,10 @@ export function createMemoryMeter({
   async function unmanagedSizes(guests: ReadonlyMap<string, KeptGuest>): Promise<readonly Size[]> {
     const [first] = guests.values();
     const virsh = await libvirtOf(ports, first?.resource.attributes ?? {});
-    const listed = await virsh(['list', '--name']);
-    const names = listed.kind === 'done' ? guestNames(listed.stdout) : [...unmanaged.keys()];
-    const found = new Map<string, Size>();
-    const definitions = new Map<string, string>();
-    for (const name of names.filter((one) => one !== DOM0 && !guests.has(one))) {
-      const answer = listed.kind === 'done' ? await virsh(['dumpxml', '--domain', name]) : listed;
-      const size = answer.kind === 'done' ? sizeOf(answer.stdout) : unmanaged.get(name);
-      if (size !== undefined) found.set(name, size);
-      if (answer.kind === 'done') definitions.set(name, answer.stdout);
-    }
-    unmanaged = found;
-    foundUnmanaged?.(definitions);
-    return [...found.values()];
+    const isUnmanaged = (name: string): boolean => name !== DOM0 && !guests.has(name);
+    for (const name of ((await model.running(virsh)) ?? []).filter(isUnmanaged))
+      await model.current(virsh, name);
+    return [...model.guests()].flatMap(([name, { live }]) => (isUnmanaged(name) && sizeOf(live)) || []);
   }
 
   /** The memory that the host can give to guests, and the part of it that is set aside as huge pages. */
@@ -113,7 +83,6 @@ export function createMemoryMeter({
   }
 
   return async (guests) => {
-    [previous, parsed] = [parsed, new Map()];
     const needs: Record<string, number> = {};
     const hugePageNeeds: Record<string, number> = {};
     const sized = [...guests.values()].map(async (guest) => [guest.service, await guestSize(guest)] as const);

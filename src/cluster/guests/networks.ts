@@ -18,8 +18,8 @@ export interface TrackedNetworks extends GuestNetworks {
   update(guest: string, live: string | undefined): Promise<void>;
 }
 
-/** How long the interface of a libvirt network is cached, because each query starts virsh. */
-const NETWORK_CACHE_MS: Millis = 5 * 60_000;
+/** How long the interface of a libvirt network is cached, because each query starts virsh. Each complete reading of the guests renews it. */
+const NETWORK_CACHE_MS: Millis = 4 * 60_000;
 
 export function createGuestNetworks({ ports, guests, definitionOf }: GuestNetworksDeps): TrackedNetworks {
   const known = new Map<string, NetworkedGuest>();

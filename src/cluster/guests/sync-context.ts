@@ -4,6 +4,7 @@ import { checksum } from '#src/base/checksum.ts';
 import type { Files, Host } from '#src/base/ports.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { guestRecord, type Part } from '#src/cluster/ledger/guest-records.ts';
+import type { KeptGuest } from '#src/config/guests.ts';
 import type { LibvirtModel } from '#src/libvirt/model.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { libvirtOf } from '#src/preflight/guests/local-definition.ts';
@@ -49,6 +50,8 @@ export interface SyncContext extends SyncDeps {
    * Whether this node may publish guest state that the cluster has no record of, even if the guest is not running here.
    */
   readonly maySupply: boolean;
+  /** The reading and the records with which the passwords and the snapshots were last synchronized. */
+  readonly basis?: readonly unknown[] | undefined;
 }
 
 /** The maximum size of a guest's snapshot metadata or firmware state, in bytes. It must fit into one message. */
@@ -79,6 +82,10 @@ export async function publish(
     [part]: { cluster: digest, local: digest, ...(replaces !== digest && { replaces }) },
   });
   return undefined;
+}
+
+export function hasDefinitionFile({ resource: { attributes } }: KeptGuest): boolean {
+  return (attributes['xmlfile'] ?? '') !== '' || (attributes['path'] ?? '') !== '';
 }
 
 export function unavailable(by: string): string {

@@ -210,20 +210,24 @@ interface Observation {
   /** The time just before libvirt was queried. Any snapshot that is missing from `disks` was taken later. */
   readonly readAt: Millis;
   readonly hasBooted: boolean;
+  /** libvirt has changed nothing since the last round. */
+  readonly isRoutine: boolean;
 }
 
 /** Records that this node runs the guest on these disks. Returns false when the cluster has not recorded it. */
 export async function recordUsage(
   context: SyncContext,
   local: LocalGuest,
-  { disks, readAt, hasBooted }: Observation,
+  { disks, readAt, hasBooted, isRoutine }: Observation,
 ): Promise<boolean> {
   const { guest, nodeName: by } = context;
   const before = usageRecord(context.ledger(), guest);
-  const secret = local.definition.includes('<graphics')
-    ? await definitionWithPasswords(context.virsh, guest)
-    : undefined;
-  const consoles = secret?.kind === 'known' ? guardedConsoles(secret.definition) : [];
+  const known = isRoutine && before?.by === by ? before.consoles : undefined;
+  const secret =
+    known === undefined && local.definition.includes('<graphics')
+      ? await definitionWithPasswords(context.virsh, guest)
+      : undefined;
+  const consoles = secret?.kind === 'known' ? guardedConsoles(secret.definition) : (known ?? []);
   const job = disks.some(({ mirror }) => mirror !== undefined) && {
     jobDefinition: guestRecord(context.ledger(), guest)?.digest ?? '',
   };

@@ -1,4 +1,5 @@
 /** One round of synchronization between the local libvirt and the cluster, for one guest. */
+import { sameItems } from '#src/base/json.ts';
 import { errorMessage } from '#src/base/ports.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { guestRecord, type UsageRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
@@ -31,6 +32,8 @@ export interface SyncResult {
   readonly problems: readonly string[];
   /** Whether the cluster has yet to record the disks in use. */
   readonly isPending?: boolean;
+  /** The value for the context of the next round. */
+  readonly basis?: SyncContext['basis'];
 }
 
 /**
@@ -82,15 +85,20 @@ async function syncAll(context: SyncContext, booted?: readonly DiskImage[]): Pro
     return { outdated: problem('update its definition', definition.notApplied), problems: [] };
   if (!ranLast && definition.notApplied === undefined) await baselines.update(guest, { ranHere: undefined });
 
-  const passwords = await syncPasswords(context, local, ranLast);
+  const records = (['passwords', 'snapshots'] as const).map((part) =>
+    guestRecord(context.ledger(), guest, part),
+  );
+  const basis = [local, ranLast, ...records];
+  const isRoutine = sameItems(basis, context.basis);
+  const passwords = isRoutine ? {} : await syncPasswords(context, local, ranLast);
   // The usage record implies that the recorded definition is current, so it is published only after the definition.
-  const observation = disks && { disks, readAt, hasBooted: booted !== undefined };
+  const observation = disks && { disks, readAt, hasBooted: booted !== undefined, isRoutine };
   const isPending =
     ranLast &&
     (definition.notPublished !== undefined ||
       !(await (observation ? recordUsage(context, local, observation) : recordStop(context, readAt))));
   const firmware = await syncFirmware(context, local, ranLast);
-  const snapshots = await syncSnapshots(context, disks !== undefined, ranLast);
+  const snapshots = isRoutine ? undefined : await syncSnapshots(context, disks !== undefined, ranLast);
   const password = problem('set its console password', passwords.notApplied);
   const outdated =
     problem('update its definition', definition.notApplied) ??
@@ -102,12 +110,19 @@ async function syncAll(context: SyncContext, booted?: readonly DiskImage[]): Pro
     problem('copy its console password to the other nodes', passwords.notPublished),
     problem('copy its UEFI variables and TPM state to the other nodes', firmware.notPublished),
     problem('synchronize its snapshot metadata', snapshots),
-  ];
+  ].filter((one) => one !== undefined);
   // If firmware state was never recorded, a failure to publish it causes only a warning.
   const hasFirmwareRecord = guestRecord(context.ledger(), guest, 'firmware') !== undefined;
   const error = definition.notPublished ?? (hasFirmwareRecord ? firmware.notPublished : undefined);
   const unrecorded = ranLast ? problem(`get its newest state from ${nodeName}`, error) : undefined;
-  return { local, outdated, unrecorded, problems: problems.filter((one) => one !== undefined), isPending };
+  return {
+    local,
+    outdated,
+    unrecorded,
+    problems,
+    isPending,
+    ...(problems.length === 0 && !isPending && { basis }),
+  };
 }
 
 /** Whether a migration or a start is changing the guest in libvirt, so that a difference is not an operator's edit. */

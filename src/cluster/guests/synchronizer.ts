@@ -1,17 +1,20 @@
 /**
  * Keeps the state of all guests synchronized with the cluster. A guest gets a round when libvirt or the ledger has
- * changed it, and periodically.
+ * changed it. Only a guest that last ran here or has a warning also gets periodic rounds.
  */
-import { afterPeriod, type Cancel, type Millis } from '#src/base/ports.ts';
+import { createAlarm } from '#src/base/alarm.ts';
+import { sameItems } from '#src/base/json.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { createQueue, type Queue } from '#src/base/queue.ts';
-import { guestKey } from '#src/cluster/ledger/guest-records.ts';
+import { guestKey, guestRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { KeptGuest } from '#src/config/guests.ts';
 import type { DiskImage } from '#src/libvirt/disk-images.ts';
-import type { Ledger } from '#src/membership/types.ts';
+import { ROUND_MS } from '#src/libvirt/model.ts';
+import type { Virsh } from '#src/libvirt/virsh.ts';
 import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
-import type { Purpose, SyncContext, SyncDeps } from './sync-context.ts';
+import { hasDefinitionFile, type Purpose, type SyncContext, type SyncDeps } from './sync-context.ts';
 import { type SyncResult, syncGuest } from './sync-guest.ts';
 import { runsElsewhere } from './sync-rules.ts';
 
@@ -19,6 +22,8 @@ export interface SynchronizerDeps extends SyncDeps {
   readonly guests: () => ReadonlyMap<string, KeptGuest>;
   /** Whether this node is in an active view. Without one, its ledger may be outdated. */
   readonly isMember: () => boolean;
+  readonly isTakingOver: () => boolean;
+  readonly hasWarning: (guest: string) => boolean;
   /** Called after each background round. It is called without `round` when the guest is no longer managed. */
   readonly polled: (
     guest: string,
@@ -35,58 +40,46 @@ export interface Synchronizer {
     work: (context: SyncContext) => Promise<T>,
     purpose?: Purpose,
   ): Promise<T | undefined>;
-  /** Call this when the ledger has changed. */
+  /** Call this when the ledger, the view or the configuration has changed. */
   follow(): void;
-  start(): void;
   stop(): void;
 }
 
-const POLL: Millis = 1_000;
-/** The longest time between two rounds, for changes outside the definitions, such as the size of a disk. */
-const REFRESH: Millis = 30_000;
-/** The shorter interval that applies to a running guest with firmware state, and after a round that failed. */
+/** The changes of a guest are gathered for this long, unless it is started here. */
+const GATHER: Millis = 1_000;
+/** The interval for a running guest with firmware state, and after a round that failed. */
 const REFRESH_SOON: Millis = 5_000;
-
-/** The sources of all fingerprints. While they stay the same, only the guests that are due need a poll. */
-interface Inputs {
-  readonly ledger: Ledger;
-  readonly guests: ReadonlyMap<string, KeptGuest>;
-  readonly generation: number;
-}
 
 interface Tracked {
   readonly enqueue: Queue;
-  isMigrating: boolean;
-  isPolling: boolean;
-  /** libvirt has changed the running guest during the current poll. */
-  hasChanged?: boolean;
-  fingerprint: string;
-  /** The value of `inputs` at the last poll. */
-  inputs?: Inputs | undefined;
+  isMigrating?: boolean;
+  isPolling?: boolean;
+  /** When the guest changed, or its next periodic round is due. */
   due: Millis;
+  /** The ledger's facts about the guest at the last poll. */
+  facts?: readonly unknown[];
+  /** See SyncContext. */
+  basis?: SyncContext['basis'];
+  /** The last poll found nothing that could change without libvirt or the ledger. */
+  isQuiet?: boolean;
+  /** The number of definitions since the last poll that needed none. */
+  defined: number;
 }
 
 export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
   const { clock } = deps.ports;
   const { model } = deps;
   const tracked = new Map<string, Tracked>();
-  let timer: Cancel = () => {};
-  let isReconciling = false;
-  let isChecking = false;
-  let inputs: Inputs | undefined;
-  model.listen(pollRunning);
+  const alarm = createAlarm(clock, GATHER, pollDue);
+  const inTurn = createQueue();
+  let wasUpgraded: boolean | undefined;
+  model.listen(changed);
 
-  function track(guest: string): Tracked {
-    const state = tracked.get(guest) ?? {
-      enqueue: createQueue(),
-      isMigrating: false,
-      isPolling: false,
-      fingerprint: '',
-      due: 0,
-    };
-    tracked.set(guest, state);
-    return state;
-  }
+  const entryOf = (guest: string) => serviceEntry(deps.ledger(), deps.guests().get(guest)?.service ?? '');
+  const isHere = (guest: string, state: string): boolean =>
+    entryOf(guest)?.state === state && entryOf(guest)?.owner === deps.self;
+  const track = (guest: string): Tracked =>
+    tracked.getOrInsertComputed(guest, () => ({ enqueue: createQueue(), due: clock.now(), defined: 0 }));
 
   function exclusive<T>(
     guest: string,
@@ -97,133 +90,137 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
     return state.enqueue(async () => {
       const kept = deps.guests().get(guest);
       if (kept === undefined) return undefined;
-      const {
-        service,
-        resource: { attributes },
-      } = kept;
-      const virsh = model.changing(await libvirtOf(deps.ports, attributes), guest);
-      const entry = serviceEntry(deps.ledger(), service);
+      const libvirt = await libvirtOf(deps.ports, kept.resource.attributes);
+      // The next round must not mistake the previous definition for an edit, even if the event is late.
+      const virsh: Virsh = async (args, input) => {
+        const answer = await libvirt(args, input);
+        if (args[0] !== 'define') return answer;
+        state.defined += 1;
+        model.forget(guest);
+        return answer;
+      };
+      const entry = entryOf(guest);
       const isElsewhere = runsElsewhere(entry, deps.self);
-      const hasFile = (attributes['xmlfile'] ?? '') !== '' || (attributes['path'] ?? '') !== '';
       const ranElsewhere = isElsewhere || ![0, deps.self].includes(entry?.lastOwner ?? 0);
       const maySupply = purpose === 'start' || (purpose === 'flush' && !ranElsewhere);
+      const basis = purpose === 'poll' ? state.basis : undefined;
+      state.basis = undefined;
       return work({
         ...deps,
         guest,
-        service,
+        service: kept.service,
         purpose,
         virsh,
-        hasFile,
+        hasFile: hasDefinitionFile(kept),
         maySupply,
+        basis,
         runsOn: isElsewhere ? entry?.owner : undefined,
       });
     });
   }
 
-  /** Returns a text that changes whenever libvirt's files or the ledger's records for the guest change. */
-  async function fingerprint(guest: string, { service }: KeptGuest): Promise<string> {
-    const ledger = deps.ledger();
-    const entry = serviceEntry(ledger, service);
-    const records = (['definition', 'passwords', 'usage', 'accepted'] as const).map(
-      (kind) => ledger.get(guestKey(guest, kind))?.value,
-    );
-    return JSON.stringify([entry?.state, entry?.owner, records, await model.digest(guest)]);
+  async function round(context: SyncContext, booted?: readonly DiskImage[]): Promise<SyncResult> {
+    const result = await syncGuest(context, booted);
+    track(context.guest).basis = result.basis;
+    return result;
   }
 
-  async function poll(guest: string, kept: KeptGuest, state: Tracked): Promise<void> {
-    const current = await fingerprint(guest, kept);
-    if (current === state.fingerprint && clock.now() < state.due) return;
+  function factsOf(guest: string): readonly unknown[] {
+    const { state, owner } = entryOf(guest) ?? {};
+    const records = (['definition', 'passwords', 'snapshots', 'usage', 'accepted'] as const).map(
+      (kind) => deps.ledger().get(guestKey(guest, kind))?.value,
+    );
+    return [deps.guests().get(guest), state, owner, wasUpgraded, ...records];
+  }
+
+  async function poll(guest: string, state: Tracked): Promise<void> {
+    const { defined } = state;
+    let next = (Math.floor(clock.now() / ROUND_MS) + 1) * ROUND_MS;
+    state.isPolling = true;
     await exclusive(
       guest,
       async (context) => {
-        // The ledger can show the end of a migration before libvirt's files are checked.
-        if (current !== state.fingerprint) model.forget(guest);
-        const result = await syncGuest(context);
+        const isRepeated = sameItems(factsOf(guest), state.facts);
+        Object.assign(state, { facts: factsOf(guest), due: Infinity });
+        const result = await round(context);
         const { local, silent, problems, isPending } = result;
         const hasFirmware = local?.live !== undefined && firmwarePaths(local.live).length > 0;
         const isUrgent = hasFirmware || silent !== undefined || problems.length > 0 || isPending === true;
-        state.fingerprint = current;
-        state.due = clock.now() + (isUrgent ? REFRESH_SOON : REFRESH);
+        // A disk may grow, and a definition file may change.
+        const isUsed = local?.live !== undefined || usageRecord(deps.ledger(), guest)?.by === deps.nodeName;
+        state.isQuiet = isRepeated && !isUrgent && !isUsed && guestRecord(deps.ledger(), guest) !== undefined;
+        if (isUrgent) next = clock.now() + REFRESH_SOON;
         deps.polled(guest, { context, result });
       },
       'poll',
     );
+    state.isPolling = false;
+    // Each definition causes another poll, so one that has no effect must not be repeated immediately.
+    if (state.defined === defined) state.defined = 0;
+    else if (defined > 0) state.due = clock.now() + REFRESH_SOON;
+    if (state.due <= clock.now()) changed(guest);
+    state.due = Math.min(state.due, next);
+    alarm.set(state.due);
+    if (!sameItems(factsOf(guest), state.facts)) alarm.set();
   }
 
-  function pollOnce(guest: string, kept: KeptGuest): void {
+  function pollNow(guest: string): void {
     const state = track(guest);
-    if (state.isPolling) return;
-    state.isPolling = true;
-    state.inputs = inputs;
-    void poll(guest, kept, state).finally(() => {
-      state.isPolling = false;
-      if (state.hasChanged === true) pollRunning(guest);
-    });
+    state.due = Math.min(state.due, clock.now());
+    if (!state.isPolling && deps.isMember()) void poll(guest, state);
   }
 
-  /** Until a change of its disks is recorded, a crash would leave the guest with outdated images. */
-  function pollRunning(guest: string): void {
-    const kept = deps.guests().get(guest);
-    if (kept === undefined) return;
-    const { state: serviceState, owner } = serviceEntry(deps.ledger(), kept.service) ?? {};
-    const state = track(guest);
-    const isDue = deps.isMember() && serviceState === 'started' && owner === deps.self;
-    state.hasChanged = isDue && state.isPolling;
-    if (isDue) pollOnce(guest, kept);
-  }
-
-  async function pollChanged(): Promise<void> {
-    isChecking = true;
-    const generation = await model.check();
-    isChecking = false;
-    const [ledger, guests] = [deps.ledger(), deps.guests()];
-    if (inputs?.ledger !== ledger || inputs.guests !== guests || inputs.generation !== generation)
-      inputs = { ledger, guests, generation };
-    const now = clock.now();
-    for (const [guest, kept] of guests) {
+  function changed(name?: string): void {
+    for (const guest of name === undefined ? deps.guests().keys() : [name]) {
+      if (!deps.guests().has(guest)) continue;
       const state = track(guest);
-      if (state.inputs !== inputs || now >= state.due) pollOnce(guest, kept);
+      Object.assign(state, { due: Math.min(state.due, clock.now()), isQuiet: false });
+      // Until a change of its disks is recorded, a crash would leave the guest with outdated images.
+      if (name !== undefined && isHere(guest, 'started')) pollNow(guest);
+      else alarm.set();
     }
   }
 
-  function tick(): void {
-    timer = afterPeriod(clock, POLL, tick);
+  function pollDue(): void {
     if (!deps.isMember()) return;
-    const guests = deps.guests();
+    const [guests, now, isTakingOver] = [deps.guests(), clock.now(), deps.isTakingOver()];
     for (const guest of [...tracked.keys()].filter((one) => !guests.has(one))) {
       tracked.delete(guest);
-      model.forget(guest);
       deps.polled(guest);
       void deps.baselines.forget(guest);
     }
-    if (guests.size > 0 && !isChecking) void pollChanged();
-    if (isReconciling) return;
-    isReconciling = true;
-    void deps.store.reconcile().finally(() => {
-      isReconciling = false;
-    });
+    const isUpgraded = deps.isUpgraded();
+    if (isUpgraded !== wasUpgraded) for (const state of tracked.values()) state.basis = undefined;
+    wasUpgraded = isUpgraded;
+    for (const guest of guests.keys()) {
+      const state = track(guest);
+      if (state.isPolling) continue;
+      if (!sameItems(factsOf(guest), state.facts)) state.due = Math.min(state.due, now);
+      else if (state.isQuiet && model.isCurrent(guest) && !deps.hasWarning(guest)) continue;
+      // A start is followed by a round of its own, and must not compete with the polls of the other guests.
+      const due = state.due + (isTakingOver && isHere(guest, 'starting') ? REFRESH_SOON : 0);
+      if (due <= now) void poll(guest, state);
+      else alarm.set(due);
+    }
+    void inTurn(deps.store.reconcile).then(alarm.set);
   }
 
   return {
     sync: async (guest, purpose, booted) =>
-      (await exclusive(guest, (context) => syncGuest(context, booted), purpose)) ?? { problems: [] },
+      (await exclusive(guest, (context) => round(context, booted), purpose)) ?? { problems: [] },
     exclusive,
     follow() {
+      alarm.set();
       // The snapshot metadata is missing after a migration, so it is restored without waiting for the next poll.
-      for (const [guest, kept] of deps.guests()) {
+      for (const guest of deps.guests().keys()) {
         const state = track(guest);
-        const isMigrating = serviceEntry(deps.ledger(), kept.service)?.state === 'migrating';
-        if (state.isMigrating && !isMigrating) {
-          state.due = 0;
-          pollOnce(guest, kept);
-        }
-        state.isMigrating = isMigrating;
+        const { isMigrating: wasMigrating } = state;
+        state.isMigrating = entryOf(guest)?.state === 'migrating';
+        if (!wasMigrating || state.isMigrating) continue;
+        model.forget(guest);
+        pollNow(guest);
       }
     },
-    start: tick,
-    stop() {
-      timer();
-      model.stop();
-    },
+    stop: alarm.stop,
   };
 }

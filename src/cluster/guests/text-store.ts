@@ -29,8 +29,8 @@ export interface TextStore {
   read(digest: string): Promise<string | undefined>;
   /** Returns a text from this node's disk or from another member, or undefined. Never rejects. */
   obtain(digest: string): Promise<string | undefined>;
-  /** Fetches missing files whose digests are in the ledger, and deletes the files that are not. Never rejects. */
-  reconcile(): Promise<void>;
+  /** Fetches missing files whose digests are in the ledger, and deletes the files that are not. Returns when to repeat that. Never rejects. */
+  reconcile(): Promise<Millis>;
 }
 
 /** The texts that the ledger refers to, by path. */
@@ -112,7 +112,7 @@ export function createTextStore(deps: TextStoreDeps): TextStore {
     return last.recorded;
   }
 
-  async function reconcile(): Promise<void> {
+  async function reconcile(): Promise<Millis> {
     const have = await index();
     for (const [path, { part, digest }] of recorded()) {
       const text = have.has(path) ? undefined : await obtain(digest);
@@ -125,6 +125,8 @@ export function createTextStore(deps: TextStoreDeps): TextStore {
       await files.remove(path);
       definitionTexts.clear();
     }
+    if (wanted.keys().some((path) => !have.has(path))) return clock.now();
+    return Math.min(...[...have].flatMap(([path, keptUntil]) => (wanted.has(path) ? [] : keptUntil)));
   }
 
   return {
@@ -132,6 +134,9 @@ export function createTextStore(deps: TextStoreDeps): TextStore {
     read,
     obtain,
     reconcile: () =>
-      reconcile().catch((error: unknown) => deps.log.warn({ error }, 'cannot store the state of guests')),
+      reconcile().catch((error: unknown) => {
+        deps.log.warn({ error }, 'cannot store the state of guests');
+        return clock.now();
+      }),
   };
 }

@@ -18,7 +18,9 @@ export interface GuestWarningsDeps extends Pick<NodeContext, 'config'> {
   readonly warn: (about: string, warning: Condition | undefined) => void;
 }
 
-export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['polled'] {
+export function createGuestWarnings(
+  deps: GuestWarningsDeps,
+): Pick<SynchronizerDeps, 'polled' | 'hasWarning'> {
   const shown = new Map<string, number>();
   const waiting = new Map<string, Parameters<SynchronizerDeps['polled']>[1]>();
 
@@ -80,10 +82,13 @@ export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['
     }
   }
 
-  return (guest, round) => {
-    const isIdle = waiting.size === 0;
-    waiting.set(guest, round);
-    if (isIdle) void drain();
+  return {
+    polled(guest, round) {
+      const isIdle = waiting.size === 0;
+      waiting.set(guest, round);
+      if (isIdle) void drain();
+    },
+    hasWarning: (guest) => waiting.has(guest) || (shown.get(guest) ?? 0) > 0,
   };
 }
 

@@ -25,14 +25,13 @@ import type { MoveObstacle } from '#src/cluster/services/device-obstacles.ts';
 import type { EventScope } from '#src/conditions/events/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, ConfigProblem, NodeConfig } from '#src/config/model.ts';
-import type { DomainDisk } from '#src/libvirt/domain-xml.ts';
 import type { PeerKeys } from '#src/membership/key-rotation.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 import type { ExtraChecks, RequirementsResult } from '#src/preflight/service-fitness.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
 import type { NewGuest, ObstaclesByService, RebalancePlan } from './predictions.ts';
-import type { ResourcesInUse, StandbyInput, StandbyReport, SyncRound } from './standby.ts';
+import type { StandbyInput, StandbyReport } from './standby.ts';
 import type { CoreState, Observations } from './view.ts';
 
 export interface PartRules {
@@ -103,7 +102,8 @@ interface OwnMethods {
     document(): StatusDocument;
     /** The codes of the core's own errors. This is much cheaper than the document. */
     localErrors(): readonly string[];
-    firstWait(): StatusDocument['waits'][number] | undefined;
+    /** See reporting/status/recent.ts. */
+    recent(): StatusDocument;
   };
   readonly why: { readonly why: HandlersOf<'why'>; readonly explainService: HandlersOf<'explain'> };
   readonly metrics: { readonly render: HandlersOf<'metrics'> };
@@ -186,8 +186,6 @@ export interface Fault {
 export interface GuestActions extends Pick<HandlersOf<'guests'>, 'definition'> {
   /** Omits the guests without a stored definition. */
   storedDefinitions(guests: readonly string[]): Promise<ReadonlyMap<string, string>>;
-  /** The read-only disks that each guest on this node needs as it is running now. */
-  liveMedia(): ReadonlyMap<string, readonly DomainDisk[]>;
   /** See guests/stored-state.ts. */
   synchronize(guest: string): Promise<string | undefined>;
   /** Passes a checked definition to the coordinator; see guests/edit-commit.ts. */
@@ -230,10 +228,8 @@ export interface Actions extends GuestActions {
   refreshFitness(): Promise<void>;
   /** See OwnWarnings.publish. */
   publishWarnings(): Promise<void>;
-  /** For these three, see guests/standby-inputs.ts. */
-  syncRounds(after: number): readonly SyncRound[];
+  /** See guests/standby-inputs.ts. */
   standbyInputs(guests: readonly string[]): Promise<readonly StandbyInput[]>;
-  resourcesInUse(): ResourcesInUse;
   publishStandby(report: StandbyReport): void;
   /** See UplinkWatch.probed. */
   publishProbes(findings: readonly ProbeFinding[]): void;

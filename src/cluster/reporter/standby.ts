@@ -3,15 +3,6 @@ import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import { type Infer, list, object, text } from '#src/api/types/schema.ts';
 import { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { GuestTrial } from '#src/cluster/ledger/trial-records.ts';
-import type { ExclusiveResource } from '#src/libvirt/exclusive-resources.ts';
-
-/** A background round of the synchronizer. The rounds of all guests are numbered from 1. */
-export interface SyncRound {
-  readonly guest: string;
-  readonly number: number;
-  /** libvirt did not respond. */
-  readonly isSilent: boolean;
-}
 
 export interface StandbyInput {
   readonly guest: string;
@@ -23,8 +14,6 @@ export interface StandbyInput {
   /** On the guest's node, the paths of the images that were deleted while it runs. */
   readonly deleted?: readonly string[];
 }
-
-export type ResourcesInUse = readonly (readonly [guest: string, resources: readonly ExclusiveResource[]])[];
 
 export type StandbyReport = Infer<typeof StandbyReport>;
 export const StandbyReport = object({

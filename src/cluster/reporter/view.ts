@@ -11,6 +11,7 @@ import type { NextTry } from '#src/cluster/services/placer.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { SensorFault } from '#src/fencing/drivers/driver.ts';
+import type { GuestState } from '#src/libvirt/model.ts';
 import type { LinkTiming } from '#src/membership/link-timing.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { ProposalDecision } from '#src/membership/proposal-policy.ts';
@@ -56,6 +57,8 @@ export interface CoreState {
   };
   /** The confirmed faults of the nodes whose sensors this node reads. */
   readonly sensors: ReadonlyMap<NodeId, readonly SensorFault[]>;
+  /** The guests in the local libvirt, including running ones that are not managed. */
+  readonly guests: ReadonlyMap<string, GuestState>;
   readonly operations: readonly OperationStatus[];
   readonly eventsAfter: number;
   /** The JSON texts that each part has left for its next run, by key. They are copied only when the reporter starts. */

@@ -95,9 +95,7 @@ export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordin
     slowestWrite: () => node.slowestWrite?.(),
     refreshFitness: () => parts.watches.fitness.refresh(),
     publishWarnings: () => parts.watches.publishWarnings(),
-    syncRounds: standbyInputs.rounds,
-    standbyInputs: (guests) => standbyResults.swept().then(() => standbyInputs.of(guests)),
-    resourcesInUse: standbyInputs.resourcesInUse,
+    standbyInputs: (guests) => standbyResults.swept().then(() => standbyInputs(guests)),
     publishStandby(report) {
       if (part !== 'trials') throw new Error(`${part} must not publish the results of the standby checks`);
       standbyResults.accept(report);

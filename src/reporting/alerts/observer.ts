@@ -46,14 +46,17 @@ export function createObserver(deps: PartContext, store: AlertStore, isLoaded: (
   const uptime = (): Millis => clock.wall() - state.startedAt;
   const occurrences = memo<readonly { readonly one: Observed; readonly until: Millis }[]>('occurrences');
   const outages = createOutages(deps, store);
-  const lastRound = memo<{ readonly at: Millis; readonly histories: readonly [string, History][] }>('round');
+  /** The time is omitted once all problems have settled, because further rounds then change nothing. */
+  const lastRound = memo<{ readonly at?: Millis; readonly histories: readonly [string, History][] }>('round');
   const hadView = memo<true>('hadView');
   const planned = memo<PlannedStart | false>('planned');
   const recent = () => (occurrences.get() ?? []).filter(({ until }) => until >= uptime());
   const ids = (): readonly NodeId[] => config().nodes.map(({ id }) => id);
 
   const last = lastRound.get();
-  let histories: Histories = new Map(last && uptime() - last.at < FORGET_MS ? last.histories : []);
+  let histories: Histories = new Map(
+    last && uptime() - (last.at ?? uptime()) < FORGET_MS ? last.histories : [],
+  );
 
   function plannedStart(): PlannedStart | undefined {
     if (uptime() >= TRANSITION_MS) return undefined;
@@ -78,7 +81,7 @@ export function createObserver(deps: PartContext, store: AlertStore, isLoaded: (
   }
 
   function observe(): Observation {
-    const status = deps.status();
+    const status = deps.recentStatus();
     const isIncomplete = missingDetails(status) !== undefined;
     // Without the waits, a failed start cannot be distinguished from a queued one.
     const start = isIncomplete ? undefined : plannedStart();
@@ -98,8 +101,12 @@ export function createObserver(deps: PartContext, store: AlertStore, isLoaded: (
       ...problemsOf(status, { starting, mayRunOnLateNode, isTurnedOff }),
     ];
     const result = settle(histories, observed, { hasView: status.view !== null, wall: status.at });
-    if (histories.size + result.histories.size > 0)
-      lastRound.set({ at: uptime(), histories: [...result.histories] });
+    const idsOf = (all: Histories): string => [...all.values()].map(({ id }) => id).join();
+    const isSteady =
+      result.problems.filter(({ isSettled }) => isSettled).length === result.histories.size &&
+      idsOf(histories) === idsOf(result.histories);
+    if (!isSteady || lastRound.get()?.at !== undefined)
+      lastRound.set({ ...(!isSteady && { at: uptime() }), histories: [...result.histories] });
     histories = result.histories;
     const weight = ({ isSettled, severity }: Problem): number =>
       2 * Number(isSettled) + Number(severity === 'critical');

@@ -7,7 +7,6 @@ import { type Millis, waitAtMost } from '#src/base/ports.ts';
 import { mapTexts } from '#src/base/safe-text.ts';
 import type { HostSummary } from '#src/cluster/base/call-schemas.ts';
 import type { ArgumentOf, CallHandlers } from '#src/cluster/base/calls.ts';
-import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import { HOST_CHECK_MS } from '#src/cluster/config/host-check.ts';
 import type { Actions } from '#src/cluster/reporter/contract.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
@@ -31,15 +30,9 @@ import {
 import { diskDifferences, drbdProblems } from '#src/preflight/storage-problems.ts';
 import { decisive } from '#src/views/derived/decisive.ts';
 import { errorsOf } from '#src/views/derived/errors.ts';
-import type { PartContext } from '../part.ts';
+import { type Part, type PartContext, POLL_MS } from '../part.ts';
 import { clockProblems, portRules } from './between-members.ts';
-import {
-  CONFIRM_MS,
-  createInspection,
-  type Inspection,
-  type InspectionRules,
-  type Raised,
-} from './inspection.ts';
+import { createInspection, type Inspection, type InspectionRules, type Raised } from './inspection.ts';
 
 const MINUTE: Millis = 60_000;
 /** The first results are confirmed before the readiness leaves the state `checking`. */
@@ -71,7 +64,7 @@ type Peer = HostSummary & {
 type Found = ArgumentOf<'doctor-publish'>;
 type DrbdFacts = Pick<MemberLook, 'drbd' | 'spareDrbd'>;
 
-export interface HostWatch extends Loop {
+export interface HostWatch extends Required<Pick<Part<'diagnostics'>, 'start' | 'poll' | 'stop'>> {
   readonly system: Inspection<HostFacts>;
   readonly key: Inspection<KeyFacts>;
   readonly drbd: Inspection<DrbdFacts>;
@@ -92,6 +85,8 @@ export function createHostWatch(deps: PartContext): HostWatch {
   /** The state of LOGIN_FILES on each peer, by its ID and its boot. */
   const logins = new Map<string, string | undefined>();
   let isReloaded = false;
+  let pollsFrom = Infinity;
+  let isStopped = false;
   let announced = '';
   let drbdProbeDue: Millis = 0;
 
@@ -269,7 +264,8 @@ export function createHostWatch(deps: PartContext): HostWatch {
     if (hasFailed(drbd.latest()) || hasFailed(await readDrbd())) await drbd.run(false);
   }
 
-  async function round(): Promise<Millis> {
+  async function poll(): Promise<void> {
+    if (clock.now() < pollsFrom) return;
     announceChange();
     await probeDrbd();
     if (isReloaded && !isChanging()) {
@@ -277,16 +273,21 @@ export function createHostWatch(deps: PartContext): HostWatch {
       await checks.run(false);
     }
     for (const one of [peers, ...own])
-      if (!loop.stopped.aborted && (!isChanging() || one.conditions().length > 0)) await one.runIfDue();
-    return CONFIRM_MS;
+      if (!isStopped && (!isChanging() || one.conditions().length > 0)) await one.runIfDue();
   }
-  const loop = createLoop(clock, round, FIRST_DELAY_MS);
+
+  function begin(): void {
+    pollsFrom = Math.min(pollsFrom, clock.now() + FIRST_DELAY_MS - POLL_MS / 2);
+  }
 
   return {
-    ...loop,
+    poll,
+    stop() {
+      isStopped = true;
+    },
     start() {
       // A simulated host has nothing to inspect.
-      if (deps.inspectHost !== undefined) loop.start();
+      if (deps.inspectHost !== undefined) begin();
     },
     system,
     key,
@@ -298,13 +299,13 @@ export function createHostWatch(deps: PartContext): HostWatch {
       await Promise.all([peers.run(true), ports.run(true)]);
       byDoctor = NOTHING;
       await disks.run(true);
-      loop.start();
+      begin();
     },
     async summary({ reinspect, hasChanged }) {
       if (hasChanged && !isChanging()) void peers.run(false);
       if (reinspect) await waitAtMost(clock, REINSPECT_MS, system.run(false));
       const { volumes = [], backingDisks = [] } = system.latest() ?? {};
-      const first = errorsOf(deps.status()).find((one) => !hasCode(one, 'node.has-errors'));
+      const first = errorsOf(deps.recentStatus()).find((one) => !hasCode(one, 'node.has-errors'));
       const files = await Promise.all(
         LOGIN_FILES.map((path) => deps.ports.files.stat(path).catch(() => undefined)),
       );

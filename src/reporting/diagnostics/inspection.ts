@@ -7,7 +7,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { Memo } from '../part.ts';
 
 /** A fault must be found again after this time, because a file may be missing for a moment while it is replaced. */
-export const CONFIRM_MS: Millis = 10_000;
+const CONFIRM_MS: Millis = 10_000;
 /** The longest interval while there is a fault. It bounds the time until a repair is detected. */
 const REPAIR_MS: Millis = 50_000;
 /** A shorter series of timeouts may only mean that the host is busy. */

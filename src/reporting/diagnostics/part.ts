@@ -13,9 +13,10 @@ export function createDiagnostics(context: PartContext): Part<'diagnostics'> {
   const { run: notifyTest, answer: answerTest } = createNotifyTest(context);
   const { ask, answer: report } = createReportExchange({ ...context, node: context });
   const watch = createHostWatch(context);
-  const { start, stop, reloaded, warnings, localWarnings } = watch;
+  const { start, poll, stop, reloaded, warnings, localWarnings } = watch;
   return {
     start,
+    poll,
     stop,
     reloaded,
     warnings,

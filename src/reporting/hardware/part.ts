@@ -5,7 +5,6 @@
 
 import { sameJson } from '#src/base/json.ts';
 import type { Millis } from '#src/base/ports.ts';
-import { createLoop } from '#src/cluster/base/monitor.ts';
 import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import type { CoreState } from '#src/cluster/reporter/view.ts';
 import { firstOf } from '#src/conditions/format.ts';
@@ -30,7 +29,6 @@ type Fault = RaidFault | BondFault | SensorFault;
 /** `since` is in wall-clock ms. */
 type Tracked = Fault & { readonly since: Millis };
 
-const INTERVAL_MS: Millis = 10_000;
 /** Unlike the bonding files in /sys, these are read without the kernel's lock for network configuration. */
 const BONDS = '/proc/net/bonding';
 /** A failed air conditioner triggers many sensors, and they share one warning. */
@@ -42,8 +40,6 @@ export function createHardwareWatch(deps: PartContext): Part<'hardware'> {
   const known = new Map(memo.get());
   let sensors: CoreState['sensors'] | undefined;
   const raidFaults = createRaidParser();
-  // The links of a host that has just booted need a few seconds to come up.
-  const loop = createLoop(clock, check, INTERVAL_MS);
 
   function remember(): void {
     if (!sameJson([...known], memo.get() ?? [])) memo.set([...known]);
@@ -94,7 +90,7 @@ export function createHardwareWatch(deps: PartContext): Part<'hardware'> {
    * A failing disk can block a read of /proc/mdstat. The reads are asynchronous and sequential, so they occupy at most
    * one thread of the I/O pool.
    */
-  async function check(): Promise<Millis> {
+  async function poll(): Promise<void> {
     try {
       const faults: Fault[] = [];
       for (const fault of raidFaults(await read('/proc/mdstat')))
@@ -104,17 +100,16 @@ export function createHardwareWatch(deps: PartContext): Part<'hardware'> {
       // The directory exists only while the bonding module is loaded.
       for (const bond of await files.list(BONDS).catch(() => []))
         faults.push(...bondFaults(bond, await read(`${BONDS}/${bond}`)));
-      if (!loop.stopped.aborted) update(deps.self, faults);
+      update(deps.self, faults);
       remember();
     } catch (error) {
       deps.log.debug({ error: String(error) }, 'cannot read the state of RAID arrays and bonds');
     }
-    return INTERVAL_MS;
   }
 
   return {
-    ...loop,
     methods: {},
+    poll,
     follow,
     warnings: () =>
       deps

@@ -1,9 +1,8 @@
 /** Decides when the errors and the pending requests of a guest are a fault, and when that fault has ended. */
 import type { Millis } from '#src/base/ports.ts';
+import { POLL_MS } from '../part.ts';
 import type { LiveDisk, Pending } from './pending.ts';
 
-/** Durations are counted in rounds, so that a stall of this process is not mistaken for one of a guest. */
-export const ROUND_MS: Millis = 10_000;
 /** Linux guests begin to time out SCSI commands after this long. */
 const STALL_MS: Millis = 30_000;
 /** A single error is shown for long enough to cause an alert. */
@@ -48,14 +47,14 @@ export function advance(
   const before = last?.pid === pid ? last : undefined;
   const waits = (isExplained ? [] : (pending ?? before?.waits ?? [])).map((one) => ({
     ...one,
-    age: (before?.waits.find(({ mark }) => mark === one.mark)?.age ?? -ROUND_MS) + ROUND_MS,
+    age: (before?.waits.find(({ mark }) => mark === one.mark)?.age ?? -POLL_MS) + POLL_MS,
   }));
   const errors = failed.flatMap(({ disk: { target, isReadOnly }, isNew, writes }): DiskError[] => {
     const earlier = before?.errors.find((one) => one.target === target);
-    const hiddenFor = isExplained ? 2 * QUIET_MS : Math.max(0, (earlier?.hiddenFor ?? PROBE_MS) - ROUND_MS);
+    const hiddenFor = isExplained ? 2 * QUIET_MS : Math.max(0, (earlier?.hiddenFor ?? PROBE_MS) - POLL_MS);
     if (isNew) return [{ target, writes, quiet: 0, hiddenFor }];
     if (earlier === undefined) return [];
-    const quiet = earlier.quiet + ROUND_MS;
+    const quiet = earlier.quiet + POLL_MS;
     // A guest that has remounted its file system read-only causes no further errors, but has not recovered.
     const works = isReadOnly || (writes ?? 0) > (earlier.writes ?? Infinity);
     return works && quiet >= QUIET_MS ? [] : [{ target, writes: earlier.writes ?? writes, quiet, hiddenFor }];

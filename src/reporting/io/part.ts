@@ -1,6 +1,5 @@
 /** The reporting part that detects failed and stalled disk requests of the KVM guests on this node. */
 import { type Cancel, type Millis, readTextOrEmpty } from '#src/base/ports.ts';
-import { createLoop } from '#src/cluster/base/monitor.ts';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { storageFaultOf } from '#src/cluster/ledger/storage-records.ts';
@@ -11,9 +10,9 @@ import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { IO_ERRORS } from '#src/libvirt/io-errors.ts';
 import { type Virsh, virshAt } from '#src/libvirt/virsh.ts';
 import { lostAmong } from '#src/membership/ledger.ts';
-import type { Part, PartContext } from '../part.ts';
+import { type Part, type PartContext, POLL_MS } from '../part.ts';
 import { hasStalledCopy } from '../stalled-copies.ts';
-import { advance, faultOf, type History, ROUND_MS, type Sample } from './history.ts';
+import { advance, faultOf, type History, type Sample } from './history.ts';
 import {
   type BusyDevices,
   busyDevices,
@@ -52,7 +51,7 @@ export function createIoWatch(
   let stuck: BusyDevices = new Map();
   let turn = 0;
   let unsubscribe: Cancel | undefined;
-  const loop = createLoop(clock, round);
+  let isStopped = false;
 
   const serviceOf = (guest: string): string => guestsOf(config()).get(guest)?.service ?? '';
   const isHere = (guest: string): boolean => serviceEntry(ledger(), serviceOf(guest))?.owner === self;
@@ -68,11 +67,13 @@ export function createIoWatch(
     );
   }
 
-  function listenForErrors(): Cancel {
+  /** A standby listens too, because the first write after a failover may fail. */
+  function listenIfNeeded(): void {
+    if (guestsOf(config()).size === 0) return;
     const ended = (): void => {
       unsubscribe = undefined;
     };
-    return listen(ports, QEMU_URI, IO_ERRORS, {
+    unsubscribe ??= listen(ports, QEMU_URI, IO_ERRORS, {
       ended,
       unavailable: ended,
       event({ guest, index, isPaused }) {
@@ -88,7 +89,7 @@ export function createIoWatch(
       if (!isStarted(guest) || clock.now() < (silentUntil.get(guest) ?? -Infinity))
         return { kind: 'silent', message: 'skipped', missing: false, late: false };
       const answer = await virsh(args);
-      if (answer.kind === 'silent') silentUntil.set(guest, clock.now() + 6 * ROUND_MS);
+      if (answer.kind === 'silent') silentUntil.set(guest, clock.now() + 6 * POLL_MS);
       return answer;
     };
   }
@@ -145,27 +146,24 @@ export function createIoWatch(
     return failed;
   }
 
-  /** Returns whether libvirt responds. */
-  async function sample(guest: string): Promise<boolean> {
+  async function sample(guest: string): Promise<void> {
     const pid = (await readTextOrEmpty(ports.files, `/run/libvirt/qemu/${guest}.pid`)).trim();
-    const xml = pid === '' ? undefined : await virsh(['dumpxml', guest]);
-    if (xml?.kind === 'silent') return false;
-    const disks = xml?.kind === 'done' ? liveDisks(xml.stdout) : [];
+    const { live, isSilent } = context.state.guests.get(guest) ?? {};
+    // The errors are kept until the core has read a guest that has just started.
+    if (pid !== '' && (isSilent || live === undefined)) return;
+    const disks = pid === '' ? [] : liveDisks(live ?? '');
     const pending = pid === '' ? [] : await pendingOf(guest, pid, disks);
     const failed = await failedOf(guest, disks);
     const history = advance(histories.get(guest), { pid, pending, failed, isExplained: isExplained(guest) });
     if (history === undefined) histories.delete(guest);
     else histories.set(guest, history);
-    return true;
   }
 
-  async function round(): Promise<Millis> {
-    const all = [...guestsOf(config()).keys()];
-    // A standby listens too, because the first write after a failover may fail.
-    if (all.length > 0) unsubscribe ??= listenForErrors();
+  async function poll(): Promise<void> {
+    listenIfNeeded();
     for (const known of [histories, newErrors, silentUntil])
       for (const guest of known.keys()) if (!isHere(guest)) known.delete(guest);
-    const guests = all.filter(isStarted);
+    const guests = [...guestsOf(config()).keys()].filter(isStarted);
     const [before, wasStuck] = [busy, stuck];
     busy = guests.length === 0 ? new Map() : await busyDevices(ports.files);
     for (const [path, count] of leaks) if ((busy.get(path)?.count ?? 0) < count) leaks.delete(path);
@@ -187,17 +185,17 @@ export function createIoWatch(
         newErrors.has(guest) ||
         (index + turn) % guests.length < PER_ROUND,
     );
-    for (const guest of due) if (loop.stopped.aborted || !(await sample(guest))) break;
+    for (const guest of due) if (!isStopped) await sample(guest);
     const lasting = [...histories].filter(([guest, one]) => one.errors.length > 0 || faultOf(guest, one));
     if (lasting.length > 0 || memo.get()?.length) memo.set(lasting);
-    return ROUND_MS;
   }
 
   return {
     methods: {},
-    start: loop.start,
+    start: listenIfNeeded,
+    poll,
     stop() {
-      loop.stop();
+      isStopped = true;
       unsubscribe?.();
     },
     warnings() {

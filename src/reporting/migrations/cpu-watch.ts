@@ -2,10 +2,11 @@
  * Predicts, for plans and the status, which guests on this node would lose CPU features in a live migration. The migration
  * itself is refused by libvirt or by agents/vm/cpu-check.ts, so an outdated prediction cannot crash a guest.
  */
+import { createAlarm } from '#src/base/alarm.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { createQueue } from '#src/base/queue.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
-import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
+import type { Monitor } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { isTakingOver } from '#src/cluster/ledger/takeover.ts';
 import { commonCpuRemedy, lacksFeatures, restartRemedy } from '#src/conditions/cpu-text.ts';
@@ -14,20 +15,24 @@ import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { ignoredFeatures, isPassthrough, lostFeatures, queryHostCpu } from '#src/libvirt/cpu-features.ts';
 import { memoizedVirsh } from '#src/libvirt/memoized-virsh.ts';
-import { type CpuNotes, type RunningCpu, runningCpu } from '#src/libvirt/running-cpu.ts';
+import { type CpuNotes, cpuOfLive, type RunningCpu } from '#src/libvirt/running-cpu.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import { STEP_MS } from '../part.ts';
 import type { Candidate, MigrationWatchDeps } from './migration-watch.ts';
 
 export interface CpuWatchDeps
   extends Pick<MigrationWatchDeps, 'self' | 'clock' | 'config' | 'ledger' | 'nodeName' | 'routes'> {
   readonly notes: CpuNotes;
+  /** The XML of a guest that is running here. */
+  readonly live: (guest: string) => string | undefined;
   readonly candidates: () => readonly Candidate[];
   readonly localUri: (guest: ResourceConfig) => Promise<string>;
   readonly virshAt: (uri: string) => Virsh;
 }
 
-export interface CpuWatch extends Required<Pick<Monitor, 'start' | 'reloaded' | 'warnings' | 'stop'>> {
+export interface CpuWatch
+  extends Required<Pick<Monitor, 'start' | 'follow' | 'reloaded' | 'warnings' | 'stop'>> {
   /** Compares the CPUs now. Never rejects. */
   refresh(): Promise<void>;
   faults(): readonly MigrationFault[];
@@ -43,7 +48,6 @@ interface Difference {
   readonly gained: readonly string[];
 }
 
-const TICK_MS: Millis = 5_000;
 const INTERVAL_MS: Millis = 5 * 60_000;
 const RETRY_MS: Millis = 60_000;
 
@@ -53,18 +57,21 @@ export function createCpuWatch(deps: CpuWatchDeps): CpuWatch {
   let differences: readonly Difference[] = [];
   let compared = '';
   let dueAt: Millis = 0;
-  const loop = createLoop(clock, round);
+  const alarm = createAlarm(clock, STEP_MS, compareIfDue);
 
-  async function round(): Promise<Millis> {
-    const isChanged = situation() !== compared && !isTakingOver(deps.ledger(), config(), self);
-    if (isChanged || clock.now() >= dueAt) await queue(compareAll);
-    return TICK_MS;
+  function compareIfDue(): void {
+    void queue(async () => {
+      const isChanged = situation() !== compared && !isTakingOver(deps.ledger(), config(), self);
+      if (isChanged || clock.now() >= dueAt) await compareAll();
+      else alarm.set(dueAt);
+    });
   }
 
   function residents(): readonly KeptGuest[] {
-    return [...guestsOf(config()).values()].filter(({ service }) => {
+    return [...guestsOf(config()).values()].filter(({ service, resource }) => {
       const entry = serviceEntry(deps.ledger(), service);
-      return entry?.owner === self && ['started', 'migrating', 'checking'].includes(entry.state);
+      const isHere = entry?.owner === self && ['started', 'migrating', 'checking'].includes(entry.state);
+      return isHere && deps.live(resource.name) !== undefined;
     });
   }
 
@@ -106,7 +113,12 @@ export function createCpuWatch(deps: CpuWatchDeps): CpuWatch {
     const candidates = deps.candidates();
     const results = residents().map(async ({ service, resource }) => {
       // A guest without a target is queried too, so that its CPU is noted before the next update.
-      const own = await runningCpu(deps.notes, virshAt(await deps.localUri(resource)), resource.name);
+      const own = await cpuOfLive(
+        deps.notes,
+        virshAt(await deps.localUri(resource)),
+        resource.name,
+        deps.live(resource.name) ?? '',
+      );
       if (own === undefined) return [];
       const found: Difference[] = [];
       for (const candidate of candidates.filter((one) => one.service === service)) {
@@ -118,6 +130,7 @@ export function createCpuWatch(deps: CpuWatchDeps): CpuWatch {
       return found;
     });
     differences = (await Promise.all(results)).flat();
+    alarm.set(dueAt);
   }
 
   /** Combines the guests that differ from one target in the same features. */
@@ -131,10 +144,12 @@ export function createCpuWatch(deps: CpuWatchDeps): CpuWatch {
   }
 
   return {
-    start: loop.start,
-    stop: loop.stop,
+    start: compareIfDue,
+    follow: alarm.set,
+    stop: alarm.stop,
     reloaded() {
       dueAt = 0;
+      alarm.set();
     },
     refresh: () => queue(compareAll),
     faults: () =>

@@ -1,5 +1,6 @@
 /** Finds the media that were inserted into a running guest, but that a migration's target lacks. A standby checks only the definition. */
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { run } from '#src/conditions/step.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
@@ -10,7 +11,7 @@ import type { PartContext } from '../part.ts';
 
 export interface LiveMedia {
   /** A text that changes when a medium is inserted or ejected on this node. */
-  state(): Promise<string>;
+  state(): string;
   /** Never rejects. */
   faults(guests: readonly KeptGuest[], to: NodeConfig): Promise<readonly MigrationFault[]>;
 }
@@ -21,18 +22,26 @@ export function createLiveMedia({
   nodeName,
   rpc,
   core,
-}: Pick<PartContext, 'self' | 'config' | 'nodeName' | 'rpc' | 'core'>): LiveMedia {
+  state,
+}: Pick<PartContext, 'self' | 'config' | 'nodeName' | 'rpc' | 'core' | 'state'>): LiveMedia {
   /** The last reply by target and guest, because a timeout does not prove a repair. */
   const missing = new Map<string, readonly string[]>();
+
+  /** The read-only disks that a guest on this node needs as it is running now. */
+  function mediaOf({ service, resource }: KeptGuest): readonly DomainDisk[] {
+    const { live } = state.guests.get(resource.name) ?? {};
+    if (live === undefined || serviceEntry(state.committed, service)?.owner !== self) return [];
+    const disks = parseDomain(live)?.disks ?? [];
+    return disks.filter(({ readonly, optional, source }) => readonly && !optional && source.startsWith('/'));
+  }
 
   async function faultsOf(
     guest: KeptGuest,
     to: NodeConfig,
-    inserted: readonly DomainDisk[],
     definition = '',
   ): Promise<readonly MigrationFault[]> {
     const { name } = guest.resource;
-    const media = inserted.filter(({ source }) => isHostPath(source, providedFor(config(), name)));
+    const media = mediaOf(guest).filter(({ source }) => isHostPath(source, providedFor(config(), name)));
     if (media.length === 0) return [];
     const defined = parseDomain(definition)?.disks ?? [];
     const paths = media.flatMap(({ source }) => (defined.some((one) => one.source === source) ? [] : source));
@@ -58,19 +67,16 @@ export function createLiveMedia({
   }
 
   return {
-    async state() {
-      if (guestsOf(config()).size === 0) return '';
-      return [...(await core.liveMedia()).values()]
-        .flatMap((media) => media.map(({ source }) => source))
-        .join();
-    },
-    async faults(guests, to) {
-      const media = await core.liveMedia();
-      const stored = await core.storedDefinitions([...media.keys()]);
-      const faults = guests.map((guest) => {
-        const { name } = guest.resource;
-        return faultsOf(guest, to, media.get(name) ?? [], stored.get(name));
-      });
+    state: () =>
+      [...guestsOf(config()).values()]
+        .flatMap(mediaOf)
+        .map(({ source }) => source)
+        .join(),
+    async faults(all, to) {
+      const guests = all.filter((guest) => mediaOf(guest).length > 0);
+      if (guests.length === 0) return [];
+      const stored = await core.storedDefinitions(guests.map(({ resource }) => resource.name));
+      const faults = guests.map((guest) => faultsOf(guest, to, stored.get(guest.resource.name)));
       return (await Promise.all(faults)).flat();
     },
   };

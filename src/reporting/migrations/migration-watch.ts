@@ -4,13 +4,14 @@
  */
 
 import type { PeerReach } from '#src/api/types/guest-checks.ts';
+import { createAlarm } from '#src/base/alarm.ts';
 import { backoff } from '#src/base/backoff.ts';
 import { sameJson } from '#src/base/json.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { mapTexts } from '#src/base/safe-text.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
+import type { Monitor } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { lastTrials } from '#src/cluster/ledger/trial-records.ts';
 import type { Methods } from '#src/cluster/reporter/contract.ts';
@@ -31,6 +32,7 @@ import {
 } from '#src/preflight/guests/connection.ts';
 import type { Peers } from '#src/preflight/guests/fit-check.ts';
 import { migratable } from '#src/resources/migratable.ts';
+import { STEP_MS } from '../part.ts';
 import type { LiveMedia } from './live-media.ts';
 import type { StreamPorts } from './stream-ports.ts';
 
@@ -64,7 +66,7 @@ export interface Candidate {
 }
 
 export interface MigrationWatch
-  extends Required<Pick<Monitor, 'start' | 'reloaded' | 'follow' | 'warnings' | 'stop'>>,
+  extends Required<Pick<Monitor, 'start' | 'reloaded' | 'follow' | 'viewEnded' | 'warnings' | 'stop'>>,
     Pick<Methods<'migrations'>, 'retest' | 'predict' | 'reach'> {
   /** Tests the connections to all members now. Never rejects. */
   refresh(): Promise<readonly MigrationFault[]>;
@@ -72,7 +74,6 @@ export interface MigrationWatch
   candidates(): readonly Candidate[];
 }
 
-const TICK_MS: Millis = 5_000;
 const INTERVAL_MS: Millis = 5 * 60_000;
 /** The delay of the first test, because libvirt may start after picketd. It doubles after each failure. */
 const RETRY_MS: Millis = 15_000;
@@ -113,7 +114,7 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
   let lastFailure: Millis = 0;
   let media = '';
   let reloads = 0;
-  const loop = createLoop(clock, round);
+  const alarm = createAlarm(clock, STEP_MS, testDue);
 
   function migrants(active: ClusterConfig, to: NodeId) {
     return [...guestsOf(active).values()].filter(({ service }) => {
@@ -227,6 +228,7 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
     peer.change = undefined;
     peer.testing = findCurrentFaults(node.id, peer.isThorough === true).then((faults) => {
       peer.testing = undefined;
+      alarm.set();
       peer.isThorough = false;
       if (peer.faults.length + faults.length > 0) peer.explainedAt = clock.wall();
       peer.faults = faults;
@@ -278,15 +280,18 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
     });
   }
 
-  async function round(): Promise<Millis> {
-    const inserted = await deps.media.state();
+  function testDue(): void {
+    const inserted = deps.media.state();
     if (inserted !== media) for (const peer of peers.values()) peer.change ??= 'media';
     media = inserted;
-    for (const [node, peer] of current()) if (peer.change || clock.now() >= peer.dueAt) void test(node, peer);
-    return TICK_MS;
+    for (const [node, peer] of current()) {
+      if (peer.change || clock.now() >= peer.dueAt) void test(node, peer);
+      else alarm.set(peer.dueAt);
+    }
   }
 
   function testSoon(isWanted: (peer: Peer) => boolean): void {
+    alarm.set();
     for (const peer of peers.values()) {
       if (!isWanted(peer)) continue;
       peer.dueAt = Math.min(peer.dueAt, clock.now());
@@ -295,13 +300,15 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
   }
 
   return {
-    start: loop.start,
-    stop: loop.stop,
+    start: testDue,
+    stop: alarm.stop,
+    viewEnded: alarm.set,
     reloaded() {
       reloads += 1;
       testSoon(() => true);
     },
     follow() {
+      alarm.set();
       const entryOf = (service: string) => serviceEntry(deps.ledger(), service);
       const ended = migrating.map(entryOf).filter((entry) => entry?.state !== 'migrating');
       const own = [...guestsOf(config()).values()].flatMap(({ service }) =>
@@ -324,6 +331,7 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
       return all.flatMap(([, { faults }]) => faults);
     },
     retest() {
+      alarm.set();
       for (const peer of peers.values()) peer.change = 'settings';
     },
     reach,

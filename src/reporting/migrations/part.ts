@@ -50,6 +50,7 @@ export function createMigrationChecks(context: PartContext): Part<'migrations'> 
   const cpus = createCpuWatch({
     ...deps,
     notes: { runDirectory, ports },
+    live: (guest) => context.state.guests.get(guest)?.live,
     candidates: connections.candidates,
     localUri: ({ attributes }) => libvirtUri(ports, attributes),
     virshAt: (uri) => virshAt(ports, uri),

@@ -1,12 +1,13 @@
 /** Keeps the failover readiness up to date, and reports lasting changes as events. */
 import type { NodeReadiness, Readiness } from '#src/api/types/readiness.ts';
+import { createAlarm } from '#src/base/alarm.ts';
+import { sameItems } from '#src/base/json.ts';
 import type { Millis } from '#src/base/ports.ts';
-import { createLoop } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import type { Member, NodeId, View } from '#src/membership/types.ts';
 import { readinessSummary } from '#src/views/readiness-text.ts';
-import type { Part, PartContext } from '../part.ts';
+import { type Part, type PartContext, STEP_MS } from '../part.ts';
 import { ownDevices } from '../status/fencing.ts';
 import { afterChange } from './after-change.ts';
 import { memoryWarnings } from './new-guest.ts';
@@ -19,7 +20,6 @@ import { assessMembers, type Observations, type VerdictInput } from './verdict.t
 const EXPECTED_WITHIN_MS: Millis = 60_000;
 /** A change that is undone sooner, as during a migration or a restart, causes no event. */
 const LASTING_MS: Millis = 20_000;
-const CHECK_INTERVAL_MS: Millis = 5_000;
 /** The result also depends on the time, because the retry delays of placement expire. */
 const REUSE_MS: Millis = 60_000;
 
@@ -34,8 +34,10 @@ export function createReadinessWatch(deps: PartContext): Part<'readiness'> {
   /** The problems as a string that is empty if there are none. A cluster that starts out ready causes no event. */
   let latest = { problems: '', since: 0 };
   const lastEvent = deps.memo<{ readonly problems: string; readonly asCoordinator: boolean }>('announced');
+  const alarm = createAlarm(clock, STEP_MS, check);
 
   function follow(): void {
+    alarm.set();
     const members = core.view?.members ?? seen.members;
     const { version } = config();
     if (members === seen.members && version === seen.version) return;
@@ -83,7 +85,7 @@ export function createReadinessWatch(deps: PartContext): Part<'readiness'> {
     const { devices, ledger } = core;
     const local = JSON.stringify([observe(view), devices.faults, [...devices.checked]]);
     const key = [ledger, view, config(), local, Math.floor(clock.now() / REUSE_MS)];
-    if (cached === undefined || cached.key.some((part, index) => part !== key[index]))
+    if (cached === undefined || !sameItems(key, cached.key))
       cached = { key, nodes: assessMembers(inputOf(view)) };
     return cached.nodes;
   }
@@ -121,7 +123,7 @@ export function createReadinessWatch(deps: PartContext): Part<'readiness'> {
     );
   }
 
-  function check(): Millis {
+  function check(): void {
     const readiness = current();
     const isWaiting = readiness?.nodes.some(isPending) === true;
     const untried = untriedServices(readiness);
@@ -131,11 +133,14 @@ export function createReadinessWatch(deps: PartContext): Part<'readiness'> {
     fewestUntried = untried > 0 ? Math.min(untried, fewestUntried) : Infinity;
     if (readiness === undefined || readiness.state === 'checking') latest = { ...latest, since: clock.now() };
     else announce(readiness);
-    return CHECK_INTERVAL_MS;
+    if (isWaiting || latest.problems !== (lastEvent.get()?.problems ?? '')) alarm.set();
   }
 
   return {
-    ...createLoop(clock, check, CHECK_INTERVAL_MS),
+    // The heartbeats and the checks of the fence devices change without a notice, but usually with an event.
+    poll: check,
+    event: () => alarm.set(),
+    stop: alarm.stop,
     follow,
     reloaded: follow,
     methods: {

@@ -14,6 +14,7 @@ import { buildStatus } from './builder.ts';
 import { expectedFailovers } from './failover-times.ts';
 import { ownDevices } from './fencing.ts';
 import { drillWarnings } from './planned-reboots.ts';
+import { createRecentStatus } from './recent.ts';
 import { speedups } from './speedups.ts';
 import { timingStatus } from './timing.ts';
 
@@ -21,7 +22,7 @@ export function createStatus(context: PartContext): Part<'status'> {
   return {
     methods: {
       document: () => nodeStatus(context),
-      firstWait: () => nodeStatus(context).waits[0],
+      recent: createRecentStatus(context, () => nodeStatus(context)),
       localErrors: () =>
         context.observe().warnings.flatMap(({ code, severity }) => (severity === 'error' ? code : [])),
     },

@@ -1,7 +1,8 @@
 /** Repeats the direct checks of a guest only after a change of the guest or the host, after a fault, and at long intervals. */
 import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import type { CommandOutcome, Commands, Millis } from '#src/base/ports.ts';
-import type { ResourcesInUse, StandbyInput } from '#src/cluster/reporter/standby.ts';
+import type { StandbyInput } from '#src/cluster/reporter/standby.ts';
+import type { CoreState } from '#src/cluster/reporter/view.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import { isReadOnly } from '#src/preflight/guests/disk-check.ts';
@@ -14,7 +15,7 @@ import type { TrialVerdict } from './trial-start.ts';
 
 export interface CheckInput extends StandbyInput {
   readonly virsh: Virsh;
-  readonly inUse: () => Promise<ResourcesInUse>;
+  readonly here: CoreState['guests'];
 }
 
 export interface Checked extends StandbyFit {
@@ -85,7 +86,7 @@ export function createDirectCheck(
     if (!isRequested && current?.inputs === inputs && before?.join(' ') === current.observed) {
       const readOnly = await Promise.all(current.writable.map((one) => isReadOnly(ports, one)));
       const isWritable =
-        !readOnly.includes(true) && (await readOnlyPaths(ports.files, current.written)).length === 0;
+        !readOnly.includes(true) && (await readOnlyPaths(host.files, current.written)).length === 0;
       // These checks cover what a trial omits, so they must be at least as recent.
       const interval = Math.min(intervalOf(current, before), config().trialInterval ?? Infinity);
       if (isWritable && clock.now() - current.at < interval) return current;

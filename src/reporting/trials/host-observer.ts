@@ -1,5 +1,5 @@
 /** Detects the changes of this host after which a guest must be checked again. All guests share the observations. */
-import type { Millis } from '#src/base/ports.ts';
+import type { Files, Millis } from '#src/base/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { mountsOf, pathStates } from '#src/preflight/guests/path-states.ts';
 import type { ReportingHost } from '../part.ts';
@@ -12,11 +12,14 @@ export interface HostObserver {
   ): Promise<readonly string[] | { readonly silent: string }>;
   /** A text that changes when libvirt restarts, or when a program or a setting that the guest needs changes. */
   software(definition: string): Promise<string>;
+  /** Shares each read among the guests that are checked together. */
+  readonly files: Pick<Files, 'read'>;
   /** Discards the shared observations. */
   expire(): void;
 }
 
 const OBSERVATION_AGE: Millis = 15_000;
+const READ_AGE: Millis = 1_000;
 /** A process that hangs on dead storage may be unkillable, so an inspection that keeps timing out is not repeated soon. */
 const TIMED_OUT_AGE: Millis = 2 * 60_000;
 
@@ -42,26 +45,43 @@ export function createHostObserver(ports: ReportingHost['ports']): HostObserver 
   let shared = { until: 0, asked: new Set<string>(), seen: new Map<string, string>(), mounts: '' };
   /** The lookup with which `shared.mounts` was last compared. */
   let compared: unknown;
-  let stamps = { until: 0, byPath: new Map<string, Promise<string>>() };
+  let stamps: { until: Millis; byPath: Map<string, Promise<string>>; common?: Promise<string> } = {
+    until: 0,
+    byPath: new Map(),
+  };
+  let reads = { until: 0, byPath: new Map<string, ReturnType<Files['read']>>() };
+
   const helpers = new Map<string, string>();
   let helperExits = 0;
 
   function stamp(path: string): Promise<string> {
-    if (clock.now() >= stamps.until) stamps = { until: clock.now() + OBSERVATION_AGE, byPath: new Map() };
-    const found =
-      stamps.byPath.get(path) ??
+    return stamps.byPath.getOrInsertComputed(path, () =>
       files.stat(path).then(
         (stat) => (stat === undefined ? '-' : DEVICES.includes(path) ? '+' : `${stat.size}@${stat.changed}`),
         () => '?',
-      );
-    stamps.byPath.set(path, found);
-    return found;
+      ),
+    );
+  }
+
+  function read(path: string): ReturnType<Files['read']> {
+    if (clock.now() >= reads.until) reads = { until: clock.now() + READ_AGE, byPath: new Map() };
+    return reads.byPath.getOrInsertComputed(path, () => files.read(path));
+  }
+
+  async function commonSoftware(): Promise<string> {
+    for (const path of HELPERS) {
+      const current = await stamp(path);
+      if (![undefined, '-', current].includes(helpers.get(path))) helperExits += 1;
+      helpers.set(path, current);
+    }
+    return [helperExits, ...(await Promise.all([...SOFTWARE, ...DEVICES].map(stamp)))].join(' ');
   }
 
   return {
+    files: { read },
     async paths(paths, others) {
       const isCurrent = clock.now() < shared.until && paths.every((path) => shared.asked.has(path));
-      let mountAt = await mountsOf(files);
+      let mountAt = await mountsOf({ read });
       const hasNewMounts = mountAt !== compared && [...shared.asked].map(mountAt).join() !== shared.mounts;
       compared = mountAt;
       if (!isCurrent || hasNewMounts) {
@@ -85,22 +105,15 @@ export function createHostObserver(ports: ReportingHost['ports']): HostObserver 
       const { emulator, files: named = [] } = parseDomain(definition) ?? {};
       // Outside the system's directories a path costs a process, which is acceptable only for the few emulators.
       const own = named.filter(({ what, path }) => what !== 'nvram' && /^\/(?:usr|etc)\//.test(path));
-      const paths = [
-        ...SOFTWARE,
-        ...DEVICES,
-        ...own.map(({ path }) => path),
-        ...(emulator ? [emulator] : []),
-      ];
-      for (const path of HELPERS) {
-        const current = await stamp(path);
-        if (![undefined, '-', current].includes(helpers.get(path))) helperExits += 1;
-        helpers.set(path, current);
-      }
-      return [helperExits, ...(await Promise.all(paths.map(stamp)))].join(' ');
+      const paths = [...own.map(({ path }) => path), ...(emulator ? [emulator] : [])];
+      if (clock.now() >= stamps.until) stamps = { until: clock.now() + OBSERVATION_AGE, byPath: new Map() };
+      stamps.common ??= commonSoftware();
+      return (await Promise.all([stamps.common, ...paths.map(stamp)])).join(' ');
     },
     expire() {
       shared.until = 0;
       stamps.until = 0;
+      reads.until = 0;
     },
   };
 }

@@ -1,10 +1,10 @@
-/** The reporting part that checks a guest on its standby and on its owner, after each round of the core's synchronizer. */
-import type { Files } from '#src/base/ports.ts';
-import { type Millis, pause } from '#src/base/ports.ts';
-import { createLoop } from '#src/cluster/base/monitor.ts';
+/** The reporting part that checks a guest on its standby and on its owner, after each change of the guest and periodically. */
+import { createAlarm } from '#src/base/alarm.ts';
+import { sameItems } from '#src/base/json.ts';
+import { type Files, type Millis, pause } from '#src/base/ports.ts';
 import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
+import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import type { ResourcesInUse } from '#src/cluster/reporter/standby.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -18,7 +18,7 @@ import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { sweepStandIn } from '#src/preflight/guests/stand-in-removal.ts';
 import { type Provided, providedFor } from '#src/preflight/provided.ts';
 import { awaitsRetryOn } from '#src/resources/rules/failed-starts.ts';
-import type { Part, PartContext } from '../part.ts';
+import { type Part, type PartContext, STEP_MS } from '../part.ts';
 import type { CheckInput } from './direct-check.ts';
 import { fitsHere, type Refresh } from './fits-here.ts';
 import { createOwnerCheck } from './owner-check.ts';
@@ -33,8 +33,8 @@ export interface AutostartCheck {
 
 const INTERVAL: Millis = 45_000;
 
-/** This equals the interval of the other timers, so that one update of the core's state serves them all. */
-const TICK: Millis = 5_000;
+/** The paths, the devices and the software of the host have no events. */
+const SWEEP: Millis = 30_000;
 /** The number of guests per request. On hung storage, the core takes 2 s for each of them. */
 const BATCH = 16;
 /** Installing an update restarts libvirt, which must not cause a warning. */
@@ -44,8 +44,12 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
   const { self, core, state, config, ports, clock } = context;
   /** When libvirt first failed to respond about each guest, monotonic ms. */
   const silentSince = new Map<string, Millis>();
-  let lastRound = 0;
-  const loop = createLoop(clock, checkPolled);
+  /** The facts about each guest at its last check. */
+  let checked = new Map<string, readonly unknown[]>();
+  let sweepAt: Millis = 0;
+  let isChecking = false;
+  let isStopped = false;
+  const alarm = createAlarm(clock, STEP_MS, () => void checkDue());
   const standby = createStandbyCheck({
     self,
     config,
@@ -70,11 +74,13 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
 
   async function* inputsOf(guests: readonly string[]): AsyncIterable<CheckInput> {
     for (let first = 0; first < guests.length; first += BATCH) {
-      let taken: Promise<ResourcesInUse> | undefined;
-      const inUse = (): Promise<ResourcesInUse> => (taken ??= core.resourcesInUse());
       for (const input of await core.standbyInputs(guests.slice(first, first + BATCH))) {
-        if (loop.stopped.aborted) return;
-        yield { ...input, inUse, virsh: await virshOf(input.guest) };
+        if (isStopped) return;
+        yield {
+          ...input,
+          here: state.guests,
+          virsh: async (...args) => (await virshOf(input.guest))(...args),
+        };
       }
     }
   }
@@ -82,7 +88,7 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
   /** Reports a libvirt that is not running. One that is only slow makes the readiness unknown after a while. */
   async function checkLibvirt(guest: string): Promise<void> {
     const since = silentSince.getOrInsertComputed(guest, () => clock.now());
-    if (clock.now() - since < LIBVIRT_GRACE || loop.stopped.aborted) return;
+    if (clock.now() - since < LIBVIRT_GRACE || isStopped) return;
     await reportLibvirt(guest);
   }
 
@@ -94,30 +100,58 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
     return fault;
   }
 
-  /** A guest that is down is checked at every tick, because its start is retried when the finding is gone. */
-  function awaitingRepair(): readonly string[] {
-    return standby.results().flatMap(({ guest, state: result }) => {
-      if (result !== 'failed' || silentSince.has(guest)) return [];
-      const entry = serviceEntry(state.committed, guestsOf(config()).get(guest)?.service ?? '');
-      return entry?.owner === 0 && awaitsRetryOn(entry, self) ? guest : [];
-    });
+  function awaitsRetry(guest: string): boolean {
+    const entry = serviceEntry(state.committed, guestsOf(config()).get(guest)?.service ?? '');
+    return entry?.owner === 0 && awaitsRetryOn(entry, self);
   }
 
+  /** A guest that is down is checked at every step, because its start is retried when the finding is gone. */
+  function awaitingRepair(): readonly string[] {
+    return standby
+      .results()
+      .flatMap(({ guest, state: result }) =>
+        result === 'failed' && !silentSince.has(guest) && awaitsRetry(guest) ? guest : [],
+      );
+  }
+
+  function factsOf(guest: string): readonly unknown[] {
+    const kept = guestsOf(config()).get(guest);
+    const { state: serviceState, owner } = serviceEntry(state.committed, kept?.service ?? '') ?? {};
+    const records = (['definition', 'usage', 'accepted'] as const).map(
+      (kind) => state.committed.get(guestKey(guest, kind))?.value,
+    );
+    return [kept, serviceState, owner, state.guests.get(guest), ...records];
+  }
+
+  const isSilent = (guest: string): boolean => state.guests.get(guest)?.isSilent === true;
+  const isOutdated = (guest: string): boolean =>
+    isSilent(guest) || !sameItems(factsOf(guest), checked.get(guest));
+
   /** Checks one guest at a time, so that thirty guests do not start their checks concurrently. */
-  async function checkPolled(): Promise<Millis> {
-    if (guestsOf(config()).size === 0) return TICK;
-    const rounds = await core.syncRounds(lastRound);
-    lastRound = Math.max(lastRound, ...rounds.map(({ number }) => number));
-    for (const { guest, isSilent } of rounds) if (!isSilent) silentSince.delete(guest);
-    const due = rounds.filter(({ guest }) => standby.isStandby(guest));
-    const answered = due.flatMap(({ guest, isSilent }) => (isSilent ? [] : guest));
-    for await (const input of inputsOf([...new Set([...answered, ...awaitingRepair()])]))
+  async function checkDue(): Promise<void> {
+    const all = (): readonly string[] => [...guestsOf(config()).keys()];
+    if (isChecking || state.view === undefined || all().length === 0) return;
+    isChecking = true;
+    const isSweep = clock.now() >= sweepAt;
+    if (isSweep) sweepAt = Math.floor((clock.now() + SWEEP) / STEP_MS) * STEP_MS;
+    const due = all().filter((guest) => isSweep || isOutdated(guest));
+    const answered = due.filter((guest) => !isSilent(guest));
+    checked = new Map(all().map((guest) => [guest, factsOf(guest)]));
+    for (const guest of answered) silentSince.delete(guest);
+    for await (const input of inputsOf([
+      ...new Set([...answered.filter(standby.isStandby), ...awaitingRepair()]),
+    ]))
       await standby.check(input);
-    const own = rounds.flatMap(({ guest, isSilent }) => (!isSilent && owner.isDue(guest) ? guest : []));
-    for await (const input of inputsOf(own)) await owner.check(input);
-    for (const { guest, isSilent } of rounds) if (isSilent && isChecked(guest)) await checkLibvirt(guest);
-    if (rounds.some(({ isSilent }) => !isSilent)) await autostart.check();
-    return TICK;
+    for await (const input of inputsOf(answered.filter(owner.isDue))) await owner.check(input);
+    for (const guest of due) if (isSilent(guest) && isChecked(guest)) await checkLibvirt(guest);
+    if (answered.length > 0) await autostart.check();
+    isChecking = false;
+    alarm.set(all().some((guest) => isOutdated(guest) || awaitsRetry(guest)) ? undefined : sweepAt);
+  }
+
+  function follow(): void {
+    standby.follow();
+    alarm.set();
   }
 
   function isChecked(guest: string): boolean {
@@ -169,14 +203,15 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
       // The core stops retrying an unfinished removal at the first report.
       void sweepStandIn(ports);
       standby.start();
-      loop.start();
+      alarm.set();
     },
-    follow: standby.follow,
-    reloaded: standby.follow,
-    viewEnded: standby.follow,
+    follow,
+    reloaded: follow,
+    viewEnded: follow,
     warnings: () => [standby, owner, autostart].flatMap((check) => check.warnings()),
     stop() {
-      loop.stop();
+      isStopped = true;
+      alarm.stop();
       standby.stop();
     },
   };

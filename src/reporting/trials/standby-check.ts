@@ -4,8 +4,8 @@
  * long intervals. A guest without a current result is pending or unknown, and never treated as fit.
  */
 import type { GuestFinding } from '#src/api/types/guest-checks.ts';
+import { createAlarm } from '#src/base/alarm.ts';
 import type { Millis } from '#src/base/ports.ts';
-import { createLoop } from '#src/cluster/base/monitor.ts';
 import { isEligible } from '#src/cluster/guests/standby-rules.ts';
 import { runsElsewhere } from '#src/cluster/guests/sync-rules.ts';
 import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
@@ -25,7 +25,7 @@ import { libvirtUri } from '#src/preflight/guests/local-definition.ts';
 import { providedFor } from '#src/preflight/provided.ts';
 import { omittedField, type TrialVerdict, type trialStart } from '#src/reporting/trials/trial-start.ts';
 import { awaitsRetryOn, unrefutedFailures } from '#src/resources/rules/failed-starts.ts';
-import type { PartContext } from '../part.ts';
+import { type PartContext, STEP_MS } from '../part.ts';
 import {
   type Checked,
   type CheckInput,
@@ -86,14 +86,14 @@ interface Watched {
 
 /** What outlasts the guest's moves. The failures are identified by their time in the service's entry. */
 interface History {
+  /** Infinity while the guest runs here. */
   ranHereAt?: Millis;
   wasUnfit?: boolean;
   judged?: Millis | undefined;
   reproduced?: Millis | undefined;
 }
 
-const TICK: Millis = 5_000;
-/** The synchronizer has requested two checks in this time. */
+/** Two checks are due in this time. */
 const STALE: Millis = 65_000;
 /** The limit for a guest that is waiting behind other guests whose checks do complete. */
 const STALE_IN_QUEUE: Millis = 10 * 60_000;
@@ -113,13 +113,9 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     clock,
     interval: () => config().trialInterval,
     mustYield: () => busy() || isServiced(ledger(), self),
-    finished: report,
+    finished: changed,
   });
-  const loop = createLoop(clock, () => {
-    publish();
-    trials.follow();
-    return TICK;
-  });
+  const alarm = createAlarm(clock, STEP_MS, publish);
   let lastAnswer = 0;
   let storageFaults = 0;
 
@@ -148,13 +144,15 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
 
   /** Undefined unless this node is the standby of the guest. */
   function watch(guest: string): Watched | undefined {
+    const history = histories.get(guest);
+    if (history?.ranHereAt === Infinity) history.ranHereAt = clock.now();
     if (isStandby(guest)) {
       return watched.getOrInsertComputed(guest, () => ({ conflicts: [], answeredAt: clock.now() }));
     }
     const entry = entryOf(guest);
     if (entry === undefined) histories.delete(guest);
     else if (entry.owner === self && ['started', 'migrating'].includes(entry.state))
-      histories.set(guest, { ranHereAt: clock.now() });
+      histories.set(guest, { ranHereAt: Infinity });
     if (watched.delete(guest)) {
       trials.want(guest);
       publisher.checked(guest, []);
@@ -187,17 +185,17 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
         guest,
         usable && { inputs: `${usable.inputs} ${usable.observed}`, run: trialOf(guest, usable) },
       );
-    report(guest);
+    changed(guest);
   }
 
   async function conflictsOf(
-    { guest, devices, inUse }: CheckInput,
+    { guest, devices, here }: CheckInput,
     { definition }: Checked,
   ): Promise<readonly GuestFinding[]> {
     const { state, owner } = entryOf(guest) ?? {};
     // During a retry on this host, the guest would conflict with itself.
     if (owner === self) return watched.get(guest)?.conflicts ?? [];
-    const withGuests = await resourceConflicts(guest, definition, inUse);
+    const withGuests = resourceConflicts(guest, definition, here);
     const withPrograms = withGuests.length > 0 ? [] : await occupiedPorts(ports.files, guest, definition);
     return [
       ...devices,
@@ -284,12 +282,19 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     return reproduced === undefined ? trial : { ...trial, reproduced };
   }
 
+  function changed(guest: string): void {
+    report(guest);
+    alarm.set();
+  }
+
   function publish(isRequested = false): void {
     // Without a view, no checks are requested.
     if (deps.view() === undefined) for (const state of watched.values()) state.answeredAt = clock.now();
     const guests = [...new Set([...guestsOf(config()).keys(), ...histories.keys()])];
     const results = guests.flatMap((guest) => report(guest) ?? []);
     publisher.offer(results, isRequested);
+    const staleAt = Math.min(...watched.values().map(({ answeredAt }) => answeredAt + STALE));
+    alarm.set(deps.view() === undefined || results.length < watched.size ? undefined : staleAt);
   }
 
   return {
@@ -316,7 +321,7 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
       state.silence = LIBVIRT_SILENT;
       state.libvirtFault = fault ?? state.libvirtFault;
       trials.want(guest);
-      report(guest);
+      changed(guest);
     },
     async requestedTrial(given, uri, definition, provided, limit, cache) {
       const cancel = new AbortController();
@@ -353,8 +358,9 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     expire: () => checks.expire(),
     publish: () => publish(watched.size > 0),
     results: publisher.offered,
-    start: loop.start,
+    start: publish,
     follow() {
+      alarm.set();
       // Paths that have timed out are inspected rarely, so the return of their storage would be detected late.
       const faults = healthRecord(ledger(), self)?.storage?.length ?? 0;
       if (faults < storageFaults) checks.expire();
@@ -364,7 +370,7 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     },
     stop() {
       for (const cancel of requested) cancel.abort();
-      loop.stop();
+      alarm.stop();
       trials.stop();
       publisher.stop();
     },

@@ -3,22 +3,23 @@ import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import { type Files, readTextOrEmpty } from '#src/base/ports.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import type { ResourcesInUse } from '#src/cluster/reporter/standby.ts';
+import type { CoreState } from '#src/cluster/reporter/view.ts';
 import { memoryText } from '#src/conditions/format.ts';
 import { exclusiveResources, overlap } from '#src/libvirt/exclusive-resources.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { error } from '#src/preflight/guests/findings.ts';
 import { otherHooks } from '#src/preflight/guests/host-check.ts';
 
-export async function resourceConflicts(
+export function resourceConflicts(
   guest: string,
   definition: string,
-  inUse: () => Promise<ResourcesInUse>,
-): Promise<readonly GuestFinding[]> {
+  here: CoreState['guests'],
+): readonly GuestFinding[] {
   const wanted = exclusiveResources(definition);
   if (wanted.length === 0) return [];
-  const texts = (await inUse()).flatMap(([other, taken]) => {
-    if (other === guest) return [];
+  const texts = [...here].flatMap(([other, { live }]) => {
+    if (other === guest || live === undefined) return [];
+    const taken = exclusiveResources(live);
     return wanted
       .filter((one) => taken.some((theirs) => overlap(one, theirs)))
       .map(({ name }) => `${name} is in use by guest ${other}`);

@@ -1,6 +1,8 @@
 /** Decides when the trial starts on this host run: one at a time, and never while the host has more important work. */
+import { createAlarm } from '#src/base/alarm.ts';
 import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
 import type { TrialVerdict } from '#src/reporting/trials/trial-start.ts';
+import { STEP_MS } from '../part.ts';
 import type { Recheck } from './network-disks.ts';
 
 export interface TrialRequest {
@@ -32,7 +34,7 @@ export interface TrialQueue {
   /** Records the verdict of a trial that ran outside the queue, with the inputs of the current request. */
   record(guest: string, verdict: TrialVerdict): void;
   result(guest: string): TrialResult | undefined;
-  /** Cancels or starts a trial. Must be called periodically, and whenever `mustYield` may have become true. */
+  /** Cancels or starts a trial. Must be called whenever `mustYield` or `interval` may have changed. */
   follow(): void;
   stop(): void;
 }
@@ -80,6 +82,7 @@ export function createTrialQueue({ clock, interval, mustYield, finished }: Trial
   let retriesFrom = 0;
   let periodicFrom = 0;
   let rechecksFrom = 0;
+  const alarm = createAlarm(clock, STEP_MS, follow);
 
   function next(): readonly [string, Entry] | undefined {
     const now = clock.now();
@@ -97,15 +100,18 @@ export function createTrialQueue({ clock, interval, mustYield, finished }: Trial
   }
 
   /** The guests of a server take turns, so that a fault of a single image is detected eventually. */
-  function nextRecheck(): Entry | undefined {
-    if (clock.now() < rechecksFrom) return undefined;
+  function byServers(): readonly (readonly Entry[])[] {
     const passed = [...entries.values()]
       .filter(
         (entry) => entry.request !== undefined && entry.attempts === 0 && recheckIn(entry) !== undefined,
       )
       .toSorted((a, b) => (a.openedAt ?? 0) - (b.openedAt ?? 0));
-    const byServers = Map.groupBy(passed, (entry) => recheckIn(entry)?.servers);
-    return [...byServers.values()].find((all) => clock.now() - (all.at(-1)?.openedAt ?? 0) >= RECHECK)?.[0];
+    return [...Map.groupBy(passed, (entry) => recheckIn(entry)?.servers).values()];
+  }
+
+  function nextRecheck(): Entry | undefined {
+    if (clock.now() < rechecksFrom) return undefined;
+    return byServers().find((all) => clock.now() - lastOpened(all) >= RECHECK)?.[0];
   }
 
   /** A failure only schedules a trial, which gives the verdict. */
@@ -130,6 +136,20 @@ export function createTrialQueue({ clock, interval, mustYield, finished }: Trial
     // The retries of a lasting failure must not starve the rechecks.
     if (due !== undefined && request?.inputs === entry?.tried) return () => recheck(due);
     return guest === undefined || !entry || !request ? undefined : () => run(guest, entry, request);
+  }
+
+  /** When a retry, a periodic trial or a recheck is due. */
+  function nextDue(): Millis {
+    const wanted = [...entries.values()].filter(({ request }) => request !== undefined);
+    const trials = wanted.map(({ attempts, retryAt, last }) =>
+      attempts > 0
+        ? Math.max(retryAt, retriesFrom)
+        : Math.max(periodicFrom, (last?.at ?? Infinity) + (interval() ?? Infinity)),
+    );
+    return Math.min(
+      ...trials,
+      ...byServers().map((all) => Math.max(rechecksFrom, lastOpened(all) + RECHECK)),
+    );
   }
 
   function settle(guest: string, entry: Entry, inputs: string, verdict: TrialVerdict): void {
@@ -170,11 +190,15 @@ export function createTrialQueue({ clock, interval, mustYield, finished }: Trial
 
   function follow(): void {
     const job = running === undefined && !isStopped ? nextJob() : undefined;
-    if (running === undefined && job === undefined) return;
+    if (running === undefined && job === undefined) {
+      alarm.set(nextDue());
+      return;
+    }
     timer();
     if (mustYield()) {
       notBefore = clock.now() + AFTER_YIELDING;
       running?.abort();
+      alarm.set();
     } else if (job !== undefined) {
       if (clock.now() >= notBefore) void job();
       else timer = clock.after(notBefore - clock.now(), follow);
@@ -184,14 +208,16 @@ export function createTrialQueue({ clock, interval, mustYield, finished }: Trial
   return {
     want(guest, request) {
       const entry = entries.get(guest) ?? { request, attempts: 0, wasSilent: false, retryAt: 0 };
+      const isChanged = entries.get(guest)?.request?.inputs !== request?.inputs;
       entry.request = request;
       if (request === undefined && (entry.last === undefined || entry.attempts > 0)) entries.delete(guest);
       else entries.set(guest, entry);
-      if (request !== undefined) follow();
+      if (request !== undefined && isChanged) follow();
     },
     record(guest, verdict) {
       const entry = entries.get(guest);
       if (entry?.request !== undefined) settle(guest, entry, entry.request.inputs, verdict);
+      alarm.set();
     },
     result(guest) {
       const { last, request } = entries.get(guest) ?? {};
@@ -206,10 +232,15 @@ export function createTrialQueue({ clock, interval, mustYield, finished }: Trial
     follow,
     stop() {
       isStopped = true;
+      alarm.stop();
       timer();
       running?.abort();
     },
   };
+}
+
+function lastOpened(sorted: readonly Entry[]): Millis {
+  return sorted.at(-1)?.openedAt ?? 0;
 }
 
 function recheckIn({ last }: Entry): Recheck | undefined {

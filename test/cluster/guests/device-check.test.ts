@@ -574,8 +574,7 @@ test('a storage pool that hangs does not hide the replaced disk of another guest
     ledger: () => records as never,
     store: { read: async () => definitions.shift() },
     devices: n2,
-    running: () => [],
   });
-  const [first] = await inputs.of(['g', 'other']);
+  const [first] = await inputs(['g', 'other']);
   expect(first?.devices).toMatchObject([{ severity: 'error' }]);
 }, 15_000);

@@ -3,12 +3,13 @@ import { expect, test } from 'vitest';
 import { createMemoryMeter } from '#src/cluster/guests/memory-meter.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import { guestsOf } from '#src/config/guests.ts';
+import { createLibvirtModel } from '#src/libvirt/model.ts';
 import { virshPorts } from '#test/libvirt/ports.ts';
 import { serviceConfig } from '#test/simulator/cluster-config.ts';
 
 const HUGE = '<memoryBacking><hugepages/></memoryBacking>';
 const xml = (mebibytes: number, more = ''): string =>
-  `<domain><name>x</name><memory unit='MiB'>${mebibytes}</memory>${more}</domain>`;
+  `<domain id='1'><name>x</name><memory unit='MiB'>${mebibytes}</memory>${more}</domain>`;
 
 interface HostState {
   totalMiB?: number;
@@ -39,10 +40,11 @@ function meter(host: HostState) {
       args.includes('list') ? Object.keys(host.running).join('\n') : host.running[args.at(-1) ?? ''],
     );
   });
+  const model = createLibvirtModel({ ...ports, files: {} } as never);
   const measure = createMemoryMeter({
     ports: { ...ports, files: { read: async (path) => Buffer.from(files[path] ?? '') } },
     stored: async () => host.stored,
-    live: () => host.live,
+    model: host.live ? { ...model, guests: () => new Map([['web', { live: host.live }]]) } : model,
   });
   return () => measure(guests);
 }

@@ -18,7 +18,7 @@ function domain(images: Record<string, string>): string {
 
 async function warningsOn(nodeName: string, definition: string, live?: string): Promise<readonly string[]> {
   const codes: string[] = [];
-  const polled = createGuestWarnings({
+  const { polled } = createGuestWarnings({
     config: () => CONFIG as never,
     warn: (_about, warning) => void codes.push(warning?.code ?? ''),
   });

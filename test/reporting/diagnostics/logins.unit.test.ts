@@ -13,7 +13,7 @@ test.each(['sshd', 'libvirtd'])(
     const remote = createHostWatch({
       ...context,
       ports: { files: { stat } },
-      status: () => ({ view: null, nodes: [], services: [], conditions: [], waits: [], warnings: [] }),
+      recentStatus: () => ({ view: null, nodes: [], services: [], conditions: [], waits: [], warnings: [] }),
     } as never);
     const watch = createHostWatch({
       ...context,

@@ -19,9 +19,10 @@ function host({ type = 'network', device = 'disk', extra = '', count = 1 } = {})
     if (qemu.isSilent && command !== '') return { kind: 'silent', message: '', missing: false, late: true };
     qemu.completed += qemu.step;
     const queue = command.includes('"queue":0') ? { inuse: qemu.inUse, 'used-idx': qemu.completed } : {};
-    const stdout = { dumpxml: xml, domblkstat: `wr_req ${qemu.writes}` }[verb] ?? JSON.stringify(queue);
+    const stdout = verb === 'domblkstat' ? `wr_req ${qemu.writes}` : JSON.stringify(queue);
     return { kind: 'done', stdout, state: { state: qemu.state, reason: '' } };
   };
+  Object.assign(fake.state, { guests: new Map(names.map((name) => [name, { live: xml }])) });
   let emit: (event: never) => void;
   function start() {
     const started = createIoWatch(fake.context, virsh, (_ports, _uri, _kind, { event }) => {
@@ -32,6 +33,8 @@ function host({ type = 'network', device = 'disk', extra = '', count = 1 } = {})
     return started;
   }
   let part = start();
+  setTimeout(() => part.poll?.());
+  setInterval(() => part.poll?.(), 10_000);
   return {
     ...fake,
     qemu,
@@ -99,10 +102,10 @@ test('thirty stalled guests are one condition', async () => {
   expect(await after(60)).toEqual([expect.stringContaining('25 more')]);
 });
 
-test('thirty guests on local disks cost three queries per round, none of them to QEMU', async () => {
+test('thirty guests on local disks cost no query', async () => {
   const { calls, after } = host({ type: 'file', count: 30 });
   await after(15);
-  expect(calls).toEqual(Array(6).fill('dumpxml'));
+  expect(calls).toEqual([]);
 });
 
 test.each([
@@ -142,13 +145,13 @@ test.each([{ isSilent: true }, { inUse: undefined }])('a QEMU with %o disproves 
   expect(await after(60)).toEqual(STALLED);
 });
 
-test('the leaked count of an unrelated device causes no lasting queries', async () => {
-  const { texts, calls, after } = host({ type: 'file', count: 30 });
+test('the leaked count of an unrelated device causes no lasting samples of all guests', async () => {
+  const { texts, after } = host({ type: 'file', count: 30 });
   texts.set('/proc/diskstats', ' 253 4 dm-4 9 0 72 1 4 0 32 1 2 50 50');
   await after(35);
-  calls.length = 0;
+  const reads = vi.spyOn(texts, 'get');
   await after(10);
-  expect(calls).toHaveLength(3);
+  expect(reads.mock.calls.filter(([path]) => path.endsWith('.pid'))).toHaveLength(3);
 });
 
 test.each(['writes', 'restarts'])('an error is reported until the guest %s', async (how) => {

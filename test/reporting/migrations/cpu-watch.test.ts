@@ -34,6 +34,7 @@ function watching(here: string, there: string, cpu = PASSTHROUGH) {
     candidates: () =>
       guests.map((resource) => ({ ...host, service: `service:${resource.name}`, resource, to: 2 })),
     routes: async () => [{ uri: 'there', data: undefined }],
+    live: () => liveXml(cpu),
     localUri: async () => 'here',
     virshAt:
       (uri) =>
@@ -42,7 +43,7 @@ function watching(here: string, there: string, cpu = PASSTHROUGH) {
         const report = uri === 'here' ? host.here : host.there;
         return {
           kind: 'done',
-          stdout: verb === 'dumpxml' ? liveXml(cpu) : verb === 'cpu-baseline' ? MODEL : report,
+          stdout: verb === 'cpu-baseline' ? MODEL : report,
         };
       },
   });

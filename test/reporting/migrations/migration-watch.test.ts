@@ -14,6 +14,8 @@ const [FIRST, SECOND] = ['qemu+ssh://10.0.0.2/system', 'qemu+ssh://10.0.1.2/syst
 const TLS = 'qemu+tls://10.0.0.2/system';
 const AGENT = { migration: { timeout: () => 0 }, timing: { startTimeout: 0 } };
 
+const CDROM = "<disk type='file' device='cdrom'><source file='/a.iso'/><target dev='hdc'/><readonly/></disk>";
+
 function watching(attributes: Readonly<Record<string, string>> = {}) {
   const timeline = createTimeline();
   const services = ['a', 'b', 'c'].map((name) => ({
@@ -26,7 +28,7 @@ function watching(attributes: Readonly<Record<string, string>> = {}) {
     broken: [] as string[],
     isBusy: false,
     notTo: [] as object[],
-    media: [] as object[],
+    media: '',
     pathsReply: { missing: ['/a.iso'] } as object,
     members: [1, 2],
     state: 'started',
@@ -100,7 +102,15 @@ function watching(attributes: Readonly<Record<string, string>> = {}) {
       config: () => config,
       nodeName: () => 'node1',
       rpc: () => ({ ask: async () => host.pathsReply }),
-      core: { liveMedia: async () => new Map([['a', host.media]]), storedDefinitions: async () => new Map() },
+      core: { storedDefinitions: async () => new Map() },
+      state: {
+        committed: new Map([['service:a', { value: { state: 'started', owner: 1 } }]]),
+        guests: {
+          get: (name: string) => ({
+            live: name === 'a' ? `<domain><name>a</name><devices>${host.media}</devices></domain>` : '',
+          }),
+        },
+      },
     } as never),
     async connect(uri) {
       host.logins.push(uri);
@@ -170,6 +180,7 @@ test('a requested test warns immediately, until the peer leaves', async () => {
   expect(await watch.refresh()).toMatchObject([{ to: 2, services: ['service:a', 'service:b', 'service:c'] }]);
   expect(watch.warnings()).toHaveLength(1);
   host.members = [1];
+  watch.follow();
   await run(5_000);
   expect(watch.warnings()).toEqual([]);
 });
@@ -182,8 +193,10 @@ test.each([
   host.broken = [FIRST, SECOND];
   await watch.refresh();
   host.members = [1];
+  watch.follow();
   await run(5_000);
   host.members = [1, 2];
+  watch.follow();
   host.broken = after.broken;
   await run(25_000);
   expect(watch.warnings()).toHaveLength(after.warnings);
@@ -255,18 +268,21 @@ test('the diagnosis of a failed migration tests the port that it used', async ()
 test('an inserted medium that the target lacks is reported until it is ejected', async () => {
   const { host, watch, run } = watching();
   await run(60_000);
-  host.media = [{ device: 'cdrom', source: '/a.iso', target: 'hdc' }];
+  host.media = CDROM;
+  watch.follow();
   await run(10_000);
   expect(watch.warnings()).toMatchObject([{ text: expect.stringContaining('change-media a hdc --eject') }]);
   expect(await watch.refresh()).toMatchObject([{ services: ['service:a'] }]);
-  host.media = [];
+  host.media = '';
+  watch.follow();
   await run(10_000);
   expect(watch.warnings()).toEqual([]);
 });
 
 test('only a reply of the target clears the warning about a medium', async () => {
   const { host, watch, run } = watching();
-  host.media = [{ device: 'cdrom', source: '/a.iso', target: 'hdc' }];
+  host.media = CDROM;
+  watch.follow();
   await run(60_000);
   host.pathsReply = new Error('timed out');
   await run(120_000);

@@ -27,7 +27,6 @@ async function provenGuests() {
       opens() ? { kind: 'proven', omitted: [], recheck } : { kind: 'failed', findings: [] };
     queue.want(guest, { inputs: '', run });
   }
-  setInterval(queue.follow, 5_000);
   async function kindsAfter(minutes: number) {
     await vi.advanceTimersByTimeAsync(minutes * 60_000);
     return [...new Set(GUESTS.map((guest) => queue.result(guest)?.verdict.kind))];

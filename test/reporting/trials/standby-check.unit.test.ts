@@ -31,6 +31,7 @@ const XML = `<domain type='kvm'><name>g</name><devices><emulator>${EMULATOR}</em
 const withDevice = (device: string): string => XML.replace('</devices>', `${device}$&`);
 const PROVEN: TrialVerdict = { kind: 'proven', omitted: [] };
 const FAILED: TrialVerdict = { kind: 'failed', findings: [error('no such machine type', '')] };
+const SILENT = { isSilent: true };
 const VIEW = view(1, 1, 1, 2);
 
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));
@@ -130,15 +131,19 @@ function standby({
       list: async () => [],
     },
   };
-  const inputs = createStandbyInputs({
+  const read = createStandbyInputs({
     ledger: () => ledger as never,
     store: { read: async () => xml },
     devices: { refresh: async () => true, findings: async () => host.devices },
-    running: () => host.running,
+    local: () => host.local,
   });
   function received(key: string, json: string): void {
     seen.reports += 1;
     ledger.set(key, { value: JSON.parse(json) });
+  }
+  async function inputs(names: readonly string[]) {
+    while (!host.isPolled) await new Promise((resolve) => setTimeout(resolve, 1_000));
+    return read(names);
   }
   const results = createStandbyResults({
     self: VIEW.members[1] as never,
@@ -179,7 +184,18 @@ function standby({
     config: () => config,
     nodeName: String,
     rpc: () => ({ ask: async () => ({}) }),
-    state: { committed: ledger, view: VIEW, leaving: false },
+    state: {
+      committed: ledger,
+      view: VIEW,
+      leaving: false,
+      get guests() {
+        const silent = host.libvirt === undefined ? [] : guests.map((guest) => [guest, SILENT] as const);
+        return new Map<string, object>([
+          ...silent,
+          ...[...host.running].map(([name, live]) => [name, { live }] as const),
+        ]);
+      },
+    },
     core: remote(async (action, args) => {
       seen.requests += 1;
       return structuredClone(await invoke(actions('trials'), action, structuredClone(args)));
@@ -213,14 +229,12 @@ function standby({
   results.start();
   if (starts) start();
 
-  /** The part fetches the rounds at its next tick. */
   async function poll(): Promise<void> {
-    for (const guest of host.isPolled ? guests : [])
-      inputs.polled(guest, { silent: host.libvirt?.kind }, host.local);
+    part?.follow?.();
     await vi.advanceTimersByTimeAsync(5_000);
   }
   const published = () => lastTrials(ledger as never, 2)?.guests ?? [];
-  /** Polls as the synchronizer does, and returns the published state of the first guest with its findings. */
+  /** Returns the published state of the first guest with its findings. */
   async function after(time = 30_000): Promise<string> {
     for (let passed = 0; passed < time; passed += 30_000) {
       await poll();
@@ -281,7 +295,7 @@ test.each([
   expect(await after()).toBe('failed: no such machine type');
 });
 
-test('a guest that failed to start here keeps its finding through a retry, and needs no round to lose it', async () => {
+test('a guest that failed to start here keeps its finding through a retry, and needs no sweep to lose it', async () => {
   const { host, service, after } = standby();
   const failedOn = [{ node: 2, at: 0, why: 'no bridge', atStart: true }] as const;
   Reflect.deleteProperty(host.paths, '/sys/class/net/br0');
@@ -289,9 +303,9 @@ test('a guest that failed to start here keeps its finding through a retry, and n
     service('g', { state, owner: state === 'stopped' ? 0 : 2, failedOn });
     expect(await after()).toBe('failed: bridge br0 does not exist');
   }
-  host.isPolled = false;
   host.paths['/sys/class/net/br0'] = 'directory';
-  expect(await after()).not.toContain('br0');
+  await vi.advanceTimersByTimeAsync(21_000);
+  expect(await after(0)).not.toContain('br0');
 });
 
 test('a new definition is pending until its own trial has passed', async () => {

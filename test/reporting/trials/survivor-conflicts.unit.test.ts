@@ -1,14 +1,14 @@
 /** Two guests that each start alone may still exclude each other on one host. */
 import { expect, test } from 'vitest';
-import { exclusiveResources } from '#src/libvirt/exclusive-resources.ts';
 import { resourceConflicts } from '#src/reporting/trials/survivor-conflicts.ts';
 
-async function conflicts(defined: string, running = defined): Promise<readonly string[]> {
+function conflicts(defined: string, running = defined): readonly string[] {
   const live = `<domain id='3'><devices>${running}</devices></domain>`;
-  const found = await resourceConflicts('g', `<domain><devices>${defined}</devices></domain>`, async () => [
-    ['g', exclusiveResources(live)],
-    ['h', exclusiveResources(live)],
-  ]);
+  const found = resourceConflicts(
+    'g',
+    `<domain><devices>${defined}</devices></domain>`,
+    new Map(['g', 'h'].map((name) => [name, { live }])),
+  );
   return found.map(({ text }) => text.replace(' is in use by guest h', ''));
 }
 
@@ -33,8 +33,8 @@ test.each([
     "<hostdev type='usb'><source><vendor id='0x0529'/><product id='0x1'/></source></hostdev>",
     'USB device 0529:0001',
   ],
-])('%s is exclusive', async (device, name) => {
-  expect(await conflicts(device)).toEqual([name]);
+])('%s is exclusive', (device, name) => {
+  expect(conflicts(device)).toEqual([name]);
 });
 
 test.each([
@@ -42,11 +42,11 @@ test.each([
   serial('connect'),
   "<interface type='bridge'><source bridge='br0'/><target dev='vnet0'/></interface>",
   "<vsock><cid auto='yes' address='3'/></vsock>",
-])('%s is not', async (device) => {
-  expect(await conflicts(device)).toEqual([]);
+])('%s is not', (device) => {
+  expect(conflicts(device)).toEqual([]);
 });
 
-test('a port conflicts across devices, unless the addresses differ', async () => {
-  expect(await conflicts(vnc('10.0.0.1'), serial('bind'))).toEqual(['TCP port 5901']);
-  expect(await conflicts(vnc('10.0.0.1'), vnc('10.0.0.2'))).toEqual([]);
+test('a port conflicts across devices, unless the addresses differ', () => {
+  expect(conflicts(vnc('10.0.0.1'), serial('bind'))).toEqual(['TCP port 5901']);
+  expect(conflicts(vnc('10.0.0.1'), vnc('10.0.0.2'))).toEqual([]);
 });

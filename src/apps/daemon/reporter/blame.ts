@@ -16,23 +16,27 @@ export function exitWith(cause: unknown): never {
   process.exit(1);
 }
 
-export function trackParts(file: string): Within {
+export interface PartTracker {
+  readonly within: Within;
+  /** Increases whenever a part has run. */
+  activity(): number;
+}
+
+export function trackParts(file: string): PartTracker {
   const fd = openSync(file, 'w', 0o600);
   const owners = new WeakMap<object, Run>();
   const outer: (Run | undefined)[] = [];
   let current: Run | undefined;
+  let written: Run | undefined;
+  let isClearing = false;
+  let activity = 0;
   let checkedAt = 0;
 
-  function switchTo(next: Run | undefined): void {
-    if (next === current) return;
-    // The part that allocates most is the most likely one to cross the limit.
-    if (current !== undefined && performance.now() - checkedAt > MEMORY_CHECK_MS) {
-      checkedAt = performance.now();
-      if (process.memoryUsage.rss() > MEMORY_LIMIT_BYTES) exitWith(OUT_OF_MEMORY);
-    }
-    current = next;
+  function record(): void {
+    if (written === current) return;
+    written = current;
     try {
-      writeSync(fd, (next?.name ?? '').padEnd(NAME_BYTES), 0);
+      writeSync(fd, (current?.name ?? '').padEnd(NAME_BYTES), 0);
     } catch {
       // On a full file system, the process as a whole is blamed.
     }
@@ -40,10 +44,30 @@ export function trackParts(file: string): Within {
 
   function enter(run: Run | undefined): void {
     outer.push(current);
-    switchTo(run);
+    current = run;
+    record();
   }
 
-  const leave = (): void => switchTo(outer.pop());
+  function leave(): void {
+    if (current !== undefined) activity += 1;
+    // The part that allocates most is the most likely one to cross the limit.
+    if (current !== undefined && performance.now() - checkedAt > MEMORY_CHECK_MS) {
+      checkedAt = performance.now();
+      if (process.memoryUsage.rss() > MEMORY_LIMIT_BYTES) exitWith(OUT_OF_MEMORY);
+    }
+    current = outer.pop();
+    if (outer.length > 0) record();
+    else if (written !== undefined && !isClearing) clearSoon();
+  }
+
+  /** The next callback usually belongs to the same part, so the name stays until a callback of no part clears it. */
+  function clearSoon(): void {
+    isClearing = true;
+    setImmediate(() => {
+      isClearing = false;
+    });
+  }
+
   const fail = (run: Run | undefined, error: unknown): void => (run?.fail ?? exitWith)(error);
 
   createHook({
@@ -55,7 +79,7 @@ export function trackParts(file: string): Within {
   process.on('uncaughtException', (error) => fail(current, error));
   process.on('unhandledRejection', (error, promise) => fail(owners.get(promise), error));
 
-  return (run, work) => {
+  const within: Within = (run, work) => {
     enter(run);
     try {
       return work();
@@ -63,4 +87,5 @@ export function trackParts(file: string): Within {
       leave();
     }
   };
+  return { within, activity: () => activity };
 }

@@ -1,6 +1,6 @@
 /** The messages between picketd and picket-reporter, and their encoding. Both ends are always the same build. */
 import { deserialize, serialize } from 'node:v8';
-import type { ClusterEvent } from '#src/api/types/status.ts';
+import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import type { LogFields } from '#src/base/ports.ts';
 import type { Fault, Notice, PartName } from '#src/cluster/reporter/contract.ts';
 import type { Observations } from '#src/cluster/reporter/view.ts';
@@ -57,7 +57,12 @@ export interface Batch {
 export type ToCore =
   | Request
   | Response
-  | { readonly kind: 'done'; readonly warnings: readonly Condition[] }
+  /** `waits` has only the first one. An absent value is unchanged. */
+  | {
+      readonly kind: 'done';
+      readonly warnings?: readonly Condition[];
+      readonly waits?: StatusDocument['waits'] | undefined;
+    }
   | { readonly kind: 'refresh' }
   | { readonly kind: 'failed'; readonly part: PartName; readonly fault: Fault }
   | { readonly kind: 'log'; readonly level: LogLevel; readonly fields: LogFields; readonly message: string };

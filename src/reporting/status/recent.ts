@@ -1,0 +1,69 @@
+/** The status for the checks that watch it. While the cluster is steady, it is built again only after its inputs have changed. */
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { sameItems } from '#src/base/json.ts';
+import type { Millis } from '#src/base/ports.ts';
+import type { PartContext } from '../part.ts';
+
+/** Nothing in a steady cluster becomes a problem in less than a day, but its texts include ages. */
+const REUSE_MS: Millis = 60_000;
+/** These fields change with every heartbeat. A problem that follows from them also changes another field. */
+const TICKING = new Set(
+  ['silentFor', 'unheardFor', 'refusedFor', 'unreadFor', 'ago', 'fed'].concat(
+    ['sequence', 'wall', 'link', 'echoes', 'claims', 'padding', 'pausedMs'],
+    ['timing', 'rejectedFor', 'warnedSince'],
+  ),
+);
+
+function comparable(key: string, value: unknown): unknown {
+  if (TICKING.has(key)) return undefined;
+  return value instanceof Map || value instanceof Set ? [...value] : value;
+}
+
+function inputsOf({ state, observe, warnings, use }: PartContext): readonly unknown[] {
+  const {
+    config,
+    ledger,
+    view,
+    quorum,
+    peers,
+    leaving,
+    holds,
+    witness,
+    unstored,
+    operations,
+    devices,
+    faults,
+  } = state;
+  const ofCore = [quorum, peers, leaving, holds, witness, unstored, operations, devices, faults, observe()];
+  const ofParts = [
+    warnings(),
+    use('backups', (part) => part.shown().warnings),
+    use('readiness', (part) => part.current()),
+  ];
+  return [config, ledger, view, JSON.stringify([ofCore, ofParts], comparable)];
+}
+
+/** In any other cluster, problems arise and end as time passes. */
+function isSteady({ view, nodes, services, conditions = [] }: StatusDocument): boolean {
+  return (
+    view?.quorate === true &&
+    nodes.every(({ standing, peer }) => standing === 'member' && (peer === 'up' || peer === 'self')) &&
+    services.every(({ state }) => state === 'started' || state === 'disabled') &&
+    conditions.every(({ kind }) => kind !== 'wait')
+  );
+}
+
+export function createRecentStatus(context: PartContext, build: () => StatusDocument): () => StatusDocument {
+  const { clock } = context;
+  let last:
+    | { readonly status: StatusDocument; readonly inputs: readonly unknown[]; readonly at: Millis }
+    | undefined;
+  return () => {
+    if (last !== undefined && clock.now() - last.at < REUSE_MS && sameItems(inputsOf(context), last.inputs))
+      return { ...last.status, at: clock.wall() };
+    // The spread evaluates the getters, so that the status part is blamed for their faults.
+    const status = { ...build() };
+    last = isSteady(status) ? { status, inputs: inputsOf(context), at: clock.now() } : undefined;
+    return status;
+  };
+}
