@@ -105,13 +105,13 @@ const MAY_BLOCK: Readonly<Record<string, string>> = {
   'host/watchdog/watchdog-driver.ts': 'existsSync readFileSync',
   // Only at startup and on exit.
   'apps/daemon/lock-code.ts': 'readFileSync',
+  'host/kernel.ts': 'readFileSync',
   'wire/messages.ts': 'readFileSync',
   'host/log-sink.ts': 'Atomics.wait fstatSync writeFileSync',
   // These calls run in other threads. commands.ts names `spawnGroup` as the default for other programs.
   'host/commands.ts': 'spawnGroup',
   'host/device-thread.ts': 'closeSync openSync readlinkSync realpathSync statSync writeSync',
   'host/ipmi-thread.ts': 'closeSync existsSync openSync readlinkSync statSync',
-  'host/kernel.ts': 'existsSync networkInterfaces readFileSync readdirSync',
   'host/spawn.ts': 'execa node:child_process readFileSync spawnGroup writeFileSync',
 };
 const BLOCKING =

@@ -35,7 +35,6 @@ const { metafile, outputFiles } = await build({
   entryPoints: {
     picketd: 'src/apps/daemon/picketd.ts',
     'config-thread': 'src/apps/daemon/config-thread.ts',
-    'network-thread': 'src/apps/daemon/network-thread.ts',
     'spawn-thread': 'src/apps/daemon/spawn-thread.ts',
     'status-server': 'src/apps/daemon/status-server.ts',
     'picket-keeper': 'src/apps/daemon/picket-keeper.ts',

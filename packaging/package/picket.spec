@@ -7,6 +7,7 @@ License: Apache-2.0
 URL: file:///usr/share/doc/picket/README.md
 Requires: systemd >= 240
 Requires: diffutils
+Requires: iproute
 Recommends: iputils
 Suggests: ipmitool
 Suggests: ethtool

@@ -7,7 +7,8 @@
 import { ADDRESS_AGENTS, canonicalIp } from '#src/base/address.ts';
 import { HostError } from '#src/base/ports.ts';
 import type { Agent, MonitorResult, Operation, OperationResult } from '#src/config/agent.ts';
-import { type Interface, type InterfaceAddress, readInterfaces, runIp } from './interfaces.ts';
+import type { Interface, InterfaceAddress } from '#src/base/ports.ts';
+import { readInterfaces, runIp } from './interfaces.ts';
 import { catchHostError, explainOutcome, failed } from './outcome-messages.ts';
 
 interface Served {

@@ -2,6 +2,7 @@
 
 import type { HostError } from './errors.ts';
 import type { Https } from './https-port.ts';
+import type { HostNetwork } from './network-port.ts';
 import type { LockManager } from './lock-port.ts';
 
 /** Milliseconds: monotonic from `Clock.now`, or since 1970 from `Clock.wall`. */
@@ -282,12 +283,6 @@ export interface FileStat {
 export interface Kernel {
   /** A new value after every boot; 32 lower-case hex digits. */
   bootId(): string;
-  /** Whether the interface with this address has carrier. Undefined if that cannot be determined. */
-  carrier(address: string): boolean | undefined;
-  /** The name of the interface with this address. */
-  interfaceOf?(address: string): string | undefined;
-  /** The MTU of the interface with this address, in bytes. Undefined if it cannot be determined. */
-  mtu(address: string): number | undefined;
 }
 
 /** The hardware watchdog of this host: once open, it resets the host unless it is fed in time. */
@@ -447,6 +442,7 @@ export interface Host {
   readonly files: Files;
   readonly log: Log;
   readonly kernel: Kernel;
+  readonly network: HostNetwork & { start(): void };
   readonly watchdogs: Watchdogs;
   readonly localBmc: LocalBmc;
   readonly lockManager: LockManager;

@@ -19,6 +19,7 @@ export type {
   Untrusted,
 } from './https-port.ts';
 export type { LockManager, LockspaceEvent } from './lock-port.ts';
+export type * from './network-port.ts';
 export type * from './port-types.ts';
 export type { PortActivity, Tap, Taps } from './tap-port.ts';
 

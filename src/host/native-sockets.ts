@@ -11,6 +11,7 @@ export function loadLibc() {
   return ffi?.dlopen(null, {
     socket: { arguments: ['i32', 'i32', 'i32'], return: 'i32' },
     bind: { arguments: ['i32', 'pointer', 'u32'], return: 'i32' },
+    fcntl: { arguments: ['i32', 'i32', 'i32'], return: 'i32' },
     sendto: { arguments: ['i32', 'pointer', 'u64', 'i32', 'pointer', 'u32'], return: 'i64' },
     recv: { arguments: ['i32', 'pointer', 'u64', 'i32'], return: 'i64' },
   }).functions;

@@ -10,6 +10,7 @@ import { createLocalBmc } from '#src/host/local-bmc.ts';
 import { createLockManager } from '#src/host/lock-manager.ts';
 import { createLog, type LogLevel, logForm } from '#src/host/log.ts';
 import { memoryFiles } from '#src/host/memory-files.ts';
+import { createHostNetwork } from '#src/host/network.ts';
 import { createNotify } from '#src/host/notify.ts';
 import { probedFiles } from '#src/host/probed-files.ts';
 import { createProbes } from '#src/host/probes.ts';
@@ -49,6 +50,7 @@ export function createHost(options: HostOptions): Host {
     files: runDirectory === undefined ? files : memoryFiles(files, runDirectory),
     log,
     kernel: createKernel(options),
+    network: createHostNetwork({ clock, commands, log }),
     https: createHttps(files),
     lockManager: createLockManager(commands),
     watchdogs: {

@@ -1,5 +1,5 @@
 /** The configuration and dependencies of membership, and the delegate through which it calls the node. */
-import type { Host, Kernel, Log, Millis } from '#src/base/ports.ts';
+import type { Host, HostNetwork, Log, Millis } from '#src/base/ports.ts';
 import type { HeartbeatConfig } from '#src/config/model.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import type { decodeHeartbeat } from '#src/wire/heartbeat-codec.ts';
@@ -98,7 +98,7 @@ export interface MembershipDeps {
   readonly delegate: MembershipDelegate;
   readonly ports: Pick<Host, 'clock' | 'random' | 'datagrams' | 'sessions'> & {
     /** Absent if link carrier states cannot be read. */
-    readonly kernel?: Pick<Kernel, 'carrier' | 'interfaceOf' | 'mtu'>;
+    readonly network?: HostNetwork;
   };
   readonly log: Log;
 }

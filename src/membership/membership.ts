@@ -106,7 +106,7 @@ export class Membership {
       compose: createOwnHeartbeat({
         self,
         links: config.links,
-        kernel: ports.kernel,
+        interfaces: ports.network,
         clock: ports.clock,
         now: () => ({
           state: this.#state,
@@ -476,7 +476,7 @@ export class Membership {
     const steadyFor = (peer: NodeId): Millis => now - this.#detector.steadySince(peer, now);
     const { config, ports } = this.#deps;
     moveSessions(this.#sessions, this.peers(), config, this.#heartbeats.paths, steadyFor, (address) =>
-      ports.kernel?.carrier(address),
+      ports.network?.carrier(address),
     );
   }
 

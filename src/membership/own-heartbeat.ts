@@ -1,5 +1,5 @@
 /** Composes this node's heartbeats. */
-import type { Clock, Kernel, Millis } from '#src/base/ports.ts';
+import type { Clock, HostNetwork, Millis } from '#src/base/ports.ts';
 import { OWN_ABILITIES } from '#src/wire/abilities.ts';
 import type { Carrier, Heartbeat, HeartbeatState } from '#src/wire/types.ts';
 import { BUNDLED_COMMIT, VERSION } from '#src/wire/version.ts';
@@ -11,7 +11,7 @@ import type { HeartbeatLink, Member } from './types.ts';
 export interface OwnHeartbeatDeps {
   readonly self: Member;
   readonly links: readonly HeartbeatLink[];
-  readonly kernel: Pick<Kernel, 'carrier' | 'mtu'> | undefined;
+  readonly interfaces: HostNetwork | undefined;
   readonly clock: Clock;
   /** Values that change while the daemon runs. */
   readonly now: () => {
@@ -34,9 +34,7 @@ export interface OwnHeartbeatDeps {
   };
 }
 
-export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeartbeatDeps) {
-  const carriers = createCarriers(kernel, links, clock);
-  const mtus = createMtus(kernel, links, clock);
+export function createOwnHeartbeat({ self, links, interfaces, clock, now }: OwnHeartbeatDeps) {
   return (link: number, sequence: number, health: Health): Heartbeat => {
     const {
       state,
@@ -55,6 +53,7 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
       network,
       race,
     } = now();
+    const mtus = links.map(({ local }) => interfaces?.interfaceOf(local.host)?.mtu ?? 0);
     return {
       sender: self.id,
       incarnation: self.incarnation,
@@ -77,9 +76,10 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
       configVersion,
       echoes: echoing.echoes(link, clock.now()),
       ...health,
-      carriers: carriers(),
+      // Only the node with the unplugged cable can detect it.
+      carriers: interfaces === undefined ? [] : links.map(({ local }) => carrierOf(interfaces, local.host)),
       keys,
-      mtus: mtus(),
+      mtus: mtus.some((mtu) => mtu > 0) ? mtus : [],
       version: VERSION,
       ...(BUNDLED_COMMIT ? { commit: BUNDLED_COMMIT } : {}),
       abilities: OWN_ABILITIES,
@@ -90,47 +90,7 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
   };
 }
 
-/** Each check reads several kernel files, which is too expensive for every keepalive. */
-const CARRIER_INTERVAL_MS: Millis = 1_000;
-
-/**
- * Returns a reader for the carrier state of each link, cached for CARRIER_INTERVAL_MS. Heartbeats include the states
- * because only the node with the unplugged cable can detect it.
- */
-function createCarriers(
-  kernel: Pick<Kernel, 'carrier'> | undefined,
-  links: readonly HeartbeatLink[],
-  clock: Pick<Clock, 'now'>,
-): () => readonly Carrier[] {
-  let carriers: readonly Carrier[] = [];
-  let checkedAt = -Infinity;
-  return () => {
-    if (kernel === undefined || clock.now() - checkedAt < CARRIER_INTERVAL_MS) return carriers;
-    checkedAt = clock.now();
-    carriers = links.map(({ local }) => {
-      const has = kernel.carrier(local.host);
-      return has === undefined ? 'unknown' : has ? 'up' : 'down';
-    });
-    return carriers;
-  };
-}
-
-/** An MTU changes only when an administrator changes it. */
-const MTU_INTERVAL_MS: Millis = 5_000;
-
-/** Returns a reader for the MTU of each link. An unknown MTU is 0, and the list is empty if none is known. */
-function createMtus(
-  kernel: Pick<Kernel, 'mtu'> | undefined,
-  links: readonly HeartbeatLink[],
-  clock: Pick<Clock, 'now'>,
-): () => readonly number[] {
-  let mtus: readonly number[] = [];
-  let checkedAt = -Infinity;
-  return () => {
-    if (kernel === undefined || clock.now() - checkedAt < MTU_INTERVAL_MS) return mtus;
-    checkedAt = clock.now();
-    const found = links.map(({ local }) => kernel.mtu(local.host) ?? 0);
-    mtus = found.some((mtu) => mtu > 0) ? found : [];
-    return mtus;
-  };
+function carrierOf(interfaces: HostNetwork, address: string): Carrier {
+  const has = interfaces.carrier(address);
+  return has === undefined ? 'unknown' : has ? 'up' : 'down';
 }

@@ -15,8 +15,7 @@ export interface LinkUse {
 /** Keyed by the host's addresses. */
 export type LinkUses = ReadonlyMap<string, LinkUse>;
 
-/** The arguments of `ip` whose output `parseLinkUses` reads. */
-export const LIST_ADDRESSES = ['-json', '-details', 'address', 'show'] as const;
+/** `parseLinkUses` reads the output of `ip` with LIST_ADDRESSES and with these arguments. */
 export const LIST_ROUTES = ['-json', 'route', 'show', 'table', 'all', 'default'] as const;
 
 interface Device {

@@ -1,5 +1,5 @@
 /** Checks that this host has its own addresses, and is connected to the networks of the floating addresses. */
-import { parseInterfaces } from '#src/agents/interfaces.ts';
+import { parseInterfaces } from '#src/base/interfaces.ts';
 import { ipOf } from '#src/agents/mapped/addresses.ts';
 import { ipv4Bits } from '#src/base/address.ts';
 import { parseJson } from '#src/base/json.ts';

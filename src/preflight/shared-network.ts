@@ -2,7 +2,8 @@
 import { canonicalIp } from '#src/base/address.ts';
 import { parseJson } from '#src/base/json.ts';
 import { type AskPorts, ask } from './ask-host.ts';
-import { LIST_ADDRESSES, LIST_ROUTES, parseLinkUses } from './link-use.ts';
+import { LIST_ADDRESSES } from '#src/base/interfaces.ts';
+import { LIST_ROUTES, parseLinkUses } from './link-use.ts';
 
 interface KernelRoute {
   readonly gateway?: string;

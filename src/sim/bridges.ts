@@ -1,14 +1,15 @@
 /**
  * Simulates the guests' networks. The bridge `brN` of a host has the uplink `ethN`, which is the host's interface on
- * heartbeat link N (interfaces.ts). A daemon reads all of this from sysfs, as on a real host.
+ * heartbeat link N (interfaces.ts).
  */
-import type { Millis, Taps } from '#src/base/ports.ts';
+import { sameJson } from '#src/base/json.ts';
+import type { HostNetwork, Interface, Interfaces, Millis, Taps } from '#src/base/ports.ts';
 import type { GuestNetworks, NetworkedGuest } from '#src/cluster/base/node-deps.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
-import type { Network } from './network.ts';
+import { type Network, PORT } from './network.ts';
 import type { Program } from './processes.ts';
 import { simulateTaps } from './taps.ts';
 
@@ -35,14 +36,15 @@ export interface Bridges {
   setUplinks(node: number, areAttached: boolean): void;
   iptablesSave(node: number): Program;
   taps(node: number, life: Life): Taps;
-  guestsOn(node: number): GuestNetworks;
-  /** The node's files in /sys/class/net, by path. */
-  sysfs(node: number): ReadonlyMap<string, string>;
+  /** Changes an interface of the node, or adds it. This survives a reboot. */
+  override(node: number, name: string, fields: Partial<Interface>): void;
+  /** The models of one daemon. */
+  modelsOf(node: number, life: Life): { readonly network: HostNetwork; readonly guests: GuestNetworks };
   /** `ip link set dev PORT master BRIDGE up`. */
   ip(node: number): Program;
 }
 
-export const NET_DIRECTORY = '/sys/class/net';
+const WORKING = { flags: ['UP', 'LOWER_UP'], addresses: [] };
 
 /** Reads the attribute `bridge`, as in `<simguest name="web" bridge="br0"/>`. */
 export function configuredBridge(service: ServiceConfig): string | undefined {
@@ -67,11 +69,76 @@ export function createBridges({
   const filtering = new Map<number, true | 'selective'>();
   const withoutUplinks = new Set<number>();
   const generations = new Map<number, number>();
+  const overrides = new Map<number, Map<string, Partial<Interface>>>();
   const linkOf = (bridge: string): number => Number(bridge.slice('br'.length));
 
+  const observers = new Set<() => void>();
+  network.onChange(changed);
+
+  function changed(): void {
+    for (const observer of observers) observer();
+  }
+
+  /** An interface that is down reports no carrier, just like an unplugged one. */
+  function isPlugged(node: number, link: number): boolean {
+    return !['down', 'no-carrier'].includes(network.interfaces.modeOf(node, link));
+  }
+
   function hasCarrier(node: number, bridge: string): boolean {
-    const mode = network.interfaces.modeOf(node, linkOf(bridge));
-    return !withoutUplinks.has(node) && mode !== 'down' && mode !== 'no-carrier';
+    return !withoutUplinks.has(node) && isPlugged(node, linkOf(bridge));
+  }
+
+  function interfacesOf(node: number): Interfaces {
+    const all = new Map<string, Interface>();
+    const put = (name: string, fields: Partial<Interface>): void =>
+      void all.set(name, { ...(all.get(name) ?? { name, ...WORKING }), ...fields });
+    const exists = !restarting.has(node);
+    for (const bridge of exists ? bridges : []) {
+      put(bridge, { kind: 'bridge' });
+      put(`eth${linkOf(bridge)}`, {
+        ...(!withoutUplinks.has(node) && { master: bridge }),
+        ...(!hasCarrier(node, bridge) && { flags: ['UP'] }),
+      });
+    }
+    for (const { service, bridge, port } of guests.filter((guest) => isActive(guest.service, node)))
+      put(port, { kind: 'tun', ...(exists && !detached.has(`${service}@${node}`) && { master: bridge }) });
+    for (const [name, fields] of overrides.get(node) ?? []) put(name, fields);
+    return [...all.values()];
+  }
+
+  function modelsOf(node: number, life: Life): ReturnType<Bridges['modelsOf']> {
+    const listeners: (() => void)[] = [];
+    const onChange = (listener: () => void): void => void listeners.push(listener);
+    let current = interfacesOf(node);
+    const read = (): void => {
+      const before = current;
+      current = interfacesOf(node);
+      if (!sameJson(before, current)) for (const listener of listeners) listener();
+    };
+    // The event may precede the end of the change.
+    const observer = (): void => void timeline.after(0, read, life);
+    observers.add(observer);
+    life.onEnd(() => observers.delete(observer));
+    return {
+      network: {
+        current: () => current,
+        refresh: async () => read(),
+        onChange,
+        carrier(host) {
+          const place = network.find({ host, port: PORT });
+          return place?.node === node ? isPlugged(node, place.link) : undefined;
+        },
+        interfaceOf: (host) => ({
+          name: `br${network.find({ host, port: PORT })?.link}`,
+          ...(network.hostMtu !== undefined && { mtu: network.hostMtu }),
+        }),
+      },
+      guests: {
+        known: () => networked(node),
+        onChange,
+        current: async (name) => networked(node).find((guest) => guest.name === name)?.interfaces ?? [],
+      },
+    };
   }
 
   function networked(node: number): readonly NetworkedGuest[] {
@@ -114,9 +181,19 @@ export function createBridges({
       });
       return true;
     },
-    activeChanged: (service, node) => void detached.delete(`${service}@${node}`),
+    activeChanged(service, node) {
+      detached.delete(`${service}@${node}`);
+      if (guests.length > 0) changed();
+    },
     setFiltering: (node, drops) => void (drops ? filtering.set(node, drops) : filtering.delete(node)),
-    setUplinks: (node, areAttached) => void withoutUplinks[areAttached ? 'delete' : 'add'](node),
+    setUplinks(node, areAttached) {
+      withoutUplinks[areAttached ? 'delete' : 'add'](node);
+      changed();
+    },
+    override(node, name, fields) {
+      overrides.getOrInsert(node, new Map()).set(name, fields);
+      changed();
+    },
     iptablesSave: (node) => (run) => {
       const rule = filtering.get(node) === true ? '' : '-A FORWARD -d 10.0.0.0/8 -j ACCEPT\n';
       run.exit(0, filtering.has(node) ? `*filter\n:FORWARD DROP [0:0]\n${rule}COMMIT\n` : '');
@@ -127,36 +204,13 @@ export function createBridges({
       passes: (from, to, bridge) => network.passes(from, to, linkOf(bridge)),
       repliesToArp: (node, bridge, ip) => hasCarrier(node, bridge) && reachesNeighbor(node, ip),
     }),
-    guestsOn: (node) => ({
-      known: () => networked(node),
-      current: async (name) => networked(node).find((guest) => guest.name === name)?.interfaces ?? [],
-    }),
-    sysfs(node) {
-      const files = new Map<string, string>();
-      const put = (path: string, text = ''): void => void files.set(`${NET_DIRECTORY}/${path}`, text);
-      const exists = !restarting.has(node);
-      for (const bridge of exists ? bridges : []) {
-        const uplink = `eth${linkOf(bridge)}`;
-        put(`${uplink}/carrier`, hasCarrier(node, bridge) ? '1' : '0');
-        put(`${bridge}/carrier`, '1');
-        put(`${bridge}/ifindex`);
-        // A directory exists only through its files, so a container's port replaces a missing uplink.
-        put(`${bridge}/brif/${withoutUplinks.has(node) ? 'veth0' : uplink}`);
-      }
-      for (const { service, bridge, port } of guests.filter((guest) => isActive(guest.service, node))) {
-        put(`${port}/tun_flags`);
-        put(`${port}/ifindex`);
-        if (!exists || detached.has(`${service}@${node}`)) continue;
-        put(`${port}/master`);
-        put(`${bridge}/brif/${port}`);
-      }
-      return files;
-    },
+    modelsOf,
     ip: (node) => (run) => {
       const [, , , port, , bridge] = run.command.args;
       const guest = guests.find((one) => one.port === port && one.bridge === bridge);
       if (guest === undefined || restarting.has(node)) return run.exit(1, '', 'Device does not exist');
       detached.delete(`${guest.service}@${node}`);
+      changed();
       run.exit(0);
     },
   };

@@ -53,7 +53,6 @@ import type { Life } from './life.ts';
 import type { LockWorld } from './lock-manager.ts';
 import { MOUNT_PROGRAM } from './lock-manager.ts';
 import type { MemoryWorld } from './memory.ts';
-import { type Network, PORT } from './network.ts';
 import { type InspectedHost, SimulatedNode } from './node.ts';
 import { createCommands, type Follow, type Processes, type Program } from './processes.ts';
 import { createDice, type Dice } from './random.ts';
@@ -88,7 +87,7 @@ export interface WorldParts {
   readonly readTimer: ReadTimer;
   readonly locks: LockWorld;
   readonly memory: MemoryWorld;
-  readonly bridges: Pick<Bridges, 'taps' | 'guestsOn' | 'sysfs'>;
+  readonly bridges: Pick<Bridges, 'taps' | 'modelsOf'>;
   /** See DataDisks.kernelFiles. */
   readonly blockFiles: () => ReadonlyMap<string, string>;
   /** The resource agents. Defaults to those in agents.ts. A function is called for each daemon. */
@@ -134,15 +133,8 @@ export async function runDaemon(
 ): Promise<void> {
   const { self, timeline, dice, disk, processes, log } = parts;
   const clock = createClock(timeline, parts.wallAtStart, life);
-  const files = createFiles({
-    disk,
-    timeline,
-    dice,
-    life,
-    processes,
-    blockFiles: parts.blockFiles,
-    sysfs: () => parts.bridges.sysfs(self.id),
-  });
+  const files = createFiles({ disk, timeline, dice, life, processes, blockFiles: parts.blockFiles });
+  const { network, guests } = parts.bridges.modelsOf(self.id, life);
   const commands = createCommands(timeline, processes, life, parts.follow);
   const directory = createDurableDirectory(files, STATE);
   const store = createLedgerStore(files, directory, log);
@@ -182,7 +174,7 @@ export async function runDaemon(
         parts.readTimer(id, (timer) => clock.after(0, () => resolve(timer ?? 'the BMC reports no timer')));
       }),
     guestType: 'simguest',
-    guestNetworks: parts.bridges.guestsOn(self.id),
+    guestNetworks: guests,
     networkProbes: { taps: parts.bridges.taps(self.id, life), provenPath: `${STATE}/networks` },
     measureMemory: (config) => parts.memory.measure(self.id, config),
     events,
@@ -202,11 +194,7 @@ export async function runDaemon(
       sessions: createSessions(parts.sessions, self.id, life),
       files,
       ...(parts.programs.has(HTTP_PROGRAM) && { webhooks: createWebhooks(commands) }),
-      kernel: {
-        carrier: (address) => hasCarrier(parts.sessions.network, self.id, address),
-        interfaceOf: (host) => `br${parts.sessions.network.find({ host, port: PORT })?.link}`,
-        mtu: () => parts.wires.network.hostMtu,
-      },
+      network,
       watchdogs: parts.watchdogs,
       localBmc: parts.localBmc,
       lockManager: parts.locks.port(self.id, life),
@@ -234,14 +222,6 @@ export async function runDaemon(
     clock,
     checked: (found) => node.diskChecked(found),
   });
-}
-
-/** An interface that is down reports no carrier, just like an unplugged one. */
-function hasCarrier(network: Network, node: number, address: string): boolean | undefined {
-  const place = network.find({ host: address, port: PORT });
-  if (place?.node !== node) return undefined;
-  const mode = network.interfaces.modeOf(node, place.link);
-  return mode !== 'down' && mode !== 'no-carrier';
 }
 
 // A simulated host stores cluster.xml as JSON. The file exists on its disk only after it has been written.

@@ -1,6 +1,5 @@
 /** The Files port for one run of a daemon, backed by the host's simulated disk and /proc. */
 import { type Files, HostError } from '#src/base/ports.ts';
-import { NET_DIRECTORY } from './bridges.ts';
 import type { Timeline } from './clock.ts';
 import type { Disk } from './disk.ts';
 import type { Life } from './life.ts';
@@ -13,8 +12,6 @@ export interface DiskParts {
   readonly dice: Dice;
   readonly life: Life;
   readonly processes: Processes;
-  /** See Bridges.sysfs. */
-  readonly sysfs?: () => ReadonlyMap<string, string>;
   /** See DataDisks.kernelFiles. */
   readonly blockFiles?: () => ReadonlyMap<string, string>;
 }
@@ -35,9 +32,9 @@ function reserveOf(path: string): string {
   return `${path}.reserve`;
 }
 
-export function createFiles({ disk, timeline, dice, life, processes, sysfs, blockFiles }: DiskParts): Files {
+export function createFiles({ disk, timeline, dice, life, processes, blockFiles }: DiskParts): Files {
   const kernelFiles = (path: string): ReadonlyMap<string, string> | undefined =>
-    path.startsWith(NET_DIRECTORY) ? sysfs?.() : BLOCK_FILES.test(path) ? blockFiles?.() : undefined;
+    BLOCK_FILES.test(path) ? blockFiles?.() : undefined;
 
   function contentOf(path: string): Uint8Array | undefined {
     const text = kernelFiles(path)?.get(path);

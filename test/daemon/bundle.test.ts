@@ -40,7 +40,6 @@ test('contains only the programs and their licenses', async () => {
       'drbd-unfence-peer.mjs',
       'fence-demo.mjs',
       'fence_node.mjs',
-      'network-thread.mjs',
     ],
     ...[
       'page',

@@ -1,7 +1,7 @@
 /** Fake host inventories for `picket init`. */
 import type { HostInventory } from '#src/admin/setup/inventory.ts';
 import { parseWatchdogs } from '#src/admin/setup/watchdog-inventory.ts';
-import type { Interface } from '#src/agents/interfaces.ts';
+import type { Interface } from '#src/base/ports.ts';
 
 /** `eth0 10.0.0.1/24`. */
 export function interfaces(...lines: readonly string[]): readonly Interface[] {

@@ -130,7 +130,7 @@ function buildDeb(options: BuildOptions): string {
     `Installed-Size: ${Math.ceil(bytes / 1024)}`,
     // dpkg checks Depends only after it has replaced the Node.js that a running daemon needs.
     'Pre-Depends: libatomic1',
-    'Depends: libc6 (>= 2.28), libstdc++6 (>= 8), libgcc-s1 | libgcc1, systemd (>= 240)',
+    'Depends: libc6 (>= 2.28), libstdc++6 (>= 8), libgcc-s1 | libgcc1, systemd (>= 240), iproute2',
     // gnu-coreutils exists only on Ubuntu (src/base/coreutils.ts).
     'Recommends: iputils-ping, iputils-arping, gnu-coreutils',
     `Suggests: ${SUGGESTED.join(', ')}`,

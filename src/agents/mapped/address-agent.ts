@@ -1,9 +1,10 @@
 /** Extends the OCF agent IPaddr2 with link monitoring and an optional delay after a stop. */
-import { checkBridgePorts } from '#src/agents/carrier.ts';
+import { carrierFault } from '#src/base/carrier.ts';
+import type { Interface, Interfaces } from '#src/base/ports.ts';
 import { parseDuration } from '#src/base/duration.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
 import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
-import { type Interface, readInterfaces } from '../interfaces.ts';
+import { readInterfaces } from '../interfaces.ts';
 import { recheck } from '../recheck.ts';
 import { ipOf } from './addresses.ts';
 import { isOn } from './attribute-kinds.ts';
@@ -33,7 +34,7 @@ export function withLink(agent: Agent): Agent {
       const wanted =
         parseDuration(given(operation.resource.attributes, 'sleeptime') ?? '0', 'rgmanager') ?? 0;
       // Nothing to wait for when the address was not here.
-      const there = wanted > 0 && (await interfaceOf(operation)) !== undefined;
+      const there = wanted > 0 && interfaceOf(operation, await readInterfaces(operation)) !== undefined;
       const result = await agent.stop(operation);
       if (there && result.ok) await pause(clock, Math.min(wanted, end - clock.now()), operation.cancel);
       return result;
@@ -43,7 +44,7 @@ export function withLink(agent: Agent): Agent {
       // A probe only locates the address, so the link state is irrelevant.
       if (result.status !== 'running' || !monitorsLink(operation) || operation.probe === true) return result;
       return recheck(operation, async () => {
-        const problem = await linkProblem(operation, await interfaceOf(operation));
+        const problem = linkProblem(operation, await readInterfaces(operation));
         return problem === '' ? result : { status: 'failed', reason: problem };
       });
     },
@@ -55,12 +56,13 @@ function monitorsLink({ resource }: Operation): boolean {
 }
 
 /** Fails the start if there is no link, so that the service moves to a node where the address is reachable. */
-async function startedWithLink(operation: Operation, before: readonly Interface[]): Promise<OperationResult> {
+async function startedWithLink(operation: Operation, before: Interfaces): Promise<OperationResult> {
   const { clock } = operation.ports;
   const began = clock.now();
   for (;;) {
-    const found = await interfaceOf(operation);
-    const problem = await linkProblem(operation, found);
+    const all = await readInterfaces(operation);
+    const found = interfaceOf(operation, all);
+    const problem = linkProblem(operation, all);
     if (problem === '') return { ok: true };
     const wasUp = before.some(({ name, flags }) => name === found?.name && flags.includes('UP'));
     if (wasUp || clock.now() - began >= LINK_TIMEOUT_MS || operation.cancel.aborted)
@@ -70,19 +72,20 @@ async function startedWithLink(operation: Operation, before: readonly Interface[
 }
 
 /** Returns the link problem, or an empty string if none is known. For a bridge, the uplink ports are checked. */
-async function linkProblem(operation: Operation, found: Interface | undefined): Promise<string> {
+function linkProblem(operation: Operation, all: Interfaces = []): string {
+  const found = interfaceOf(operation, all);
   if (found === undefined) return '';
   const ip = addressOf(operation);
   if (found.addresses.some((one) => one.ip === ip && one.refused))
     return `${ip} is disabled because another host on the network of ${found.name} already uses it`;
   if (!found.flags.includes('LOWER_UP')) return `interface ${found.name} has no link`;
-  return checkBridgePorts(operation.ports.files, found.name);
+  return carrierFault(all, found.name);
 }
 
 /** Returns the interface that has the address, or undefined if there is none or the query failed. */
-async function interfaceOf(operation: Operation): Promise<Interface | undefined> {
+function interfaceOf(operation: Operation, all: Interfaces = []): Interface | undefined {
   const ip = addressOf(operation);
-  return (await readInterfaces(operation))?.find(({ addresses }) => addresses.some((one) => one.ip === ip));
+  return all.find(({ addresses }) => addresses.some((one) => one.ip === ip));
 }
 
 function addressOf({ resource }: Operation): string | undefined {

@@ -4,7 +4,8 @@ import type { Millis } from '#src/base/ports.ts';
 import { find, type XmlNode } from '#src/base/xml/tree.ts';
 import type { Operation } from '#src/config/agent.ts';
 import { diskOf } from '#src/libvirt/domain-xml.ts';
-import { checkCarrier } from '../carrier.ts';
+import { carrierFault, findInterface } from '#src/base/carrier.ts';
+import { readInterfaces } from '../interfaces.ts';
 import { runProgram } from '../environment.ts';
 
 const PROGRAM_MS: Millis = 5_000;
@@ -28,13 +29,14 @@ export async function networkFault(
   known: Route | undefined,
   domain: XmlNode,
 ): Promise<string | undefined> {
-  const { files } = operation.ports;
   const route = await routeTo(operation, address);
   if (route === undefined) return `this host has no route to ${address}`;
   const { device, gateway } = route;
   // A host that has lost its address on the guest's network falls back to the default route.
   if (known !== undefined && (known.device !== device || known.gateway !== gateway))
     return `this host's route to ${address} has changed`;
+  const all = await readInterfaces({ ...operation, timeout: PROGRAM_MS });
+  if (all === undefined) return 'this host cannot list its network interfaces';
   const devices = new Set([device]);
   for (const nic of find(domain, 'devices', 'interface')) {
     const { bridge, dev } = find(nic, 'source')[0]?.attributes ?? {};
@@ -42,11 +44,11 @@ export async function networkFault(
     devices.add(bridge ?? dev ?? device);
     // A restart of the host's network creates the bridge again, without the guests' ports.
     if (bridge === undefined || tap === undefined) continue;
-    if ((await files.stat(`/sys/class/net/${tap}/master`).catch(() => undefined)) === undefined)
+    if (findInterface(all, tap)?.master === undefined)
       return `the guest's interface ${tap} is not attached to ${bridge}`;
   }
   for (const name of devices) {
-    const why = await checkCarrier(files, name);
+    const why = carrierFault(all, name);
     if (why !== '') return why;
   }
   if (gateway === undefined) return undefined;

@@ -8,7 +8,6 @@ import { inExclusiveTurn } from '#src/host/spawn-turns.ts';
 import { LaterFormatError } from '#src/wire/stored.ts';
 import { recordCrash } from './crashes.ts';
 import { lockCode } from './lock-code.ts';
-import { watchNetwork } from './network-watch.ts';
 import { type DaemonOptions, readOptions, USAGE } from './options.ts';
 import { excludePacemaker } from './pacemaker-guard.ts';
 import { type Daemon, runDaemon } from './run.ts';
@@ -54,10 +53,10 @@ const host = createHost({
   logLevel: chosen.logLevel,
   runDirectory: chosen.run,
   spawn: createSpawner(),
-  network: watchNetwork(),
   ...(chosen.bootIdFile === undefined ? {} : { bootIdFile: chosen.bootIdFile }),
   ...(chosen.watchdog === undefined ? {} : { watchdog: chosen.watchdog }),
 });
+host.network.start();
 if (!isLocked) host.log.info({}, 'cannot lock the code in memory; this requires CAP_IPC_LOCK');
 let daemon: Daemon | undefined;
 /** Set while the daemon restarts, reboots the host, or leaves. */

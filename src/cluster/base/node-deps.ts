@@ -1,6 +1,6 @@
 /** The dependencies that a node is created with. */
 import type { HostFacts } from '#src/api/types/host-facts.ts';
-import type { DrbdModel, Host } from '#src/base/ports.ts';
+import type { DrbdModel, Host, HostNetwork } from '#src/base/ports.ts';
 import type { AgentRegistry, ManagedUnits } from '#src/config/agent.ts';
 import type { KeyProblem } from '#src/config/key-file.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
@@ -23,6 +23,8 @@ export interface NetworkedGuest {
 export interface GuestNetworks {
   /** All managed guests, as last read from their definitions. */
   known(): readonly NetworkedGuest[];
+  /** The listener is called whenever the result of `known` has changed. */
+  onChange(listener: () => void): void;
   /** Queries the interfaces of a guest that runs on this host. Undefined if libvirt does not respond. Never rejects. */
   current(guest: string): Promise<readonly GuestInterface[] | undefined>;
 }
@@ -58,7 +60,7 @@ export interface NodeDeps
   readonly guestNetworks?: GuestNetworks;
   /** The optional ports are absent on hosts that lack them or do not need them. */
   readonly ports: MembershipDeps['ports'] &
-    Pick<Host, 'commands' | 'files' | 'https'> &
+    Pick<Host, 'commands' | 'files' | 'https'> & { readonly network: HostNetwork } &
     Partial<Pick<Host, 'probes' | 'lockManager' | 'watchdogs' | 'localBmc'>>;
   /** Restarts this daemon after pending responses are sent; absent if unsupported. */
   readonly restart?: () => void;

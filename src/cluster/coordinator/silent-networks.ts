@@ -2,7 +2,7 @@
  * Finds the networks that a host without a daemon has lost. That host cannot report them, so the loss is visible only if
  * a heartbeat link uses the same bridge as the guests, and the host still responds on another link.
  */
-import type { Kernel } from '#src/base/ports.ts';
+import type { HostNetwork } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import type { Membership } from '#src/membership/membership.ts';
@@ -11,7 +11,7 @@ import type { NodeId } from '#src/membership/types.ts';
 export interface SilentNetworksDeps extends Pick<NodeContext, 'self' | 'config'> {
   readonly membership: Pick<Membership, 'silentLinks' | 'peers'>;
   readonly quorum: Pick<QuorumController, 'witness' | 'cutOff'>;
-  readonly kernel: Pick<Kernel, 'interfaceOf'> | undefined;
+  readonly network: Pick<HostNetwork, 'interfaceOf'>;
 }
 
 /** Returns a function that lists the interfaces of this node on which the host is silent while something else responds. */
@@ -34,6 +34,6 @@ export function createSilentNetworks(deps: SilentNetworksDeps): (node: NodeId) =
     return membership
       .silentLinks(node)
       .filter(hasNeighbor)
-      .flatMap((link) => deps.kernel?.interfaceOf?.(own[link]?.ip ?? '') ?? []);
+      .flatMap((link) => deps.network.interfaceOf(own[link]?.ip ?? '')?.name ?? []);
   };
 }

@@ -3,7 +3,7 @@
  * peer's kernel. If the kernel does not respond either, it reads the peer's BMC, and declares the peer dead if the power
  * is off or the BMC timer is no longer fed. In every other case the deadtime applies.
  */
-import { type Millis, type Probes, pause } from '#src/base/ports.ts';
+import { type HostNetwork, type Millis, type Probes, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
@@ -28,7 +28,7 @@ export interface EvidenceWatch extends Monitor {
 export interface EvidenceWatchDeps
   extends Pick<NodeContext, 'self' | 'config' | 'membership' | 'log'>,
     Pick<EvidenceQuery, 'readTimer'> {
-  readonly ports: EvidenceQuery['ports'] & { readonly probes?: Probes };
+  readonly ports: EvidenceQuery['ports'] & { readonly probes?: Probes; readonly network: HostNetwork };
   /** Whether the witness responds and grants its vote to this node's view, or is not needed. */
   readonly hasWitnessVote: () => boolean;
   readonly liveness: Pick<LivenessChecks, 'watch' | 'signOfLife' | 'of'>;
@@ -166,6 +166,8 @@ export function createEvidenceWatch(deps: EvidenceWatchDeps): EvidenceWatch {
         // With open sessions, the readings and the fence need no login.
         if (!hasSessions) await devices.logIn(node.name);
         hasSessions = true;
+        // The fence race needs the carriers, and must not wait for them.
+        void ports.network.refresh();
         const result = await findEvidence(queryFor(node), stopped);
         if (result.kind === 'none') [wait, reason] = [Math.min(wait, result.wait), result.reason];
         else if ((await liveness.signOfLife(node, stopped)) === undefined && isOpen()) {

@@ -1,4 +1,5 @@
 /** Keeps track of the host interfaces that each guest uses, from the definitions that the synchronizer reads. */
+import { sameJson } from '#src/base/json.ts';
 import type { Clock, Millis } from '#src/base/ports.ts';
 import type { GuestNetworks, NetworkedGuest } from '#src/cluster/base/node-deps.ts';
 import type { KeptGuest } from '#src/config/guests.ts';
@@ -24,6 +25,7 @@ const NETWORK_CACHE_MS: Millis = 4 * 60_000;
 export function createGuestNetworks({ ports, guests, definitionOf }: GuestNetworksDeps): TrackedNetworks {
   const known = new Map<string, NetworkedGuest>();
   const latest = new Map<string, object>();
+  const listeners: (() => void)[] = [];
   const resolved = new Map<string, { readonly at: Millis; readonly name: Promise<string | undefined> }>();
 
   function resolve(network: string, { resource }: KeptGuest): Promise<string | undefined> {
@@ -39,14 +41,21 @@ export function createGuestNetworks({ ports, guests, definitionOf }: GuestNetwor
     return name;
   }
 
+  function record(name: string, guest: NetworkedGuest | undefined): void {
+    if (sameJson(guest, known.get(name))) return;
+    if (guest === undefined) known.delete(name);
+    else known.set(name, guest);
+    for (const listener of listeners) listener();
+  }
+
   return {
     known: () => [...known.values()],
+    onChange: (listener) => void listeners.push(listener),
     async update(name, live) {
       const guest = guests().get(name);
       if (guest === undefined) {
         latest.delete(name);
-        known.delete(name);
-        return;
+        return record(name, undefined);
       }
       const mine = {};
       latest.set(name, mine);
@@ -56,7 +65,7 @@ export function createGuestNetworks({ ports, guests, definitionOf }: GuestNetwor
       const names = await Promise.all(networks.map((network) => resolve(network, guest)));
       const more = names.flatMap((network) => (network === undefined ? [] : [{ network }]));
       if (latest.get(name) === mine)
-        known.set(name, { name, service: guest.service, interfaces: [...interfaces, ...more] });
+        record(name, { name, service: guest.service, interfaces: [...interfaces, ...more] });
     },
     async current(name) {
       const local = await readGuest(

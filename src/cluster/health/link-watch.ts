@@ -41,7 +41,7 @@ export function createLinkWatch(deps: NodeContext): LinkWatch {
 
   function carrier(link: number): boolean | undefined {
     const own = linkAddress(config(), deps.self, link);
-    return own && deps.ports.kernel?.carrier(own.ip);
+    return own && deps.ports.network.carrier(own.ip);
   }
 
   /** Whether the state is unchanged since the last check and has not been reported yet. */

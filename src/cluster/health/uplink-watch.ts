@@ -1,12 +1,12 @@
 /**
- * Probes the uplinks of all guests' networks on this node, including those of guests that run elsewhere. The carrier
+ * Follows the uplinks of all guests' networks on this node, including those of guests that run elsewhere. The carrier
  * and the findings of reporting/networks become part of the node's health record (watch.ts).
  */
-import { interfaceExists, probeUplink } from '#src/agents/carrier.ts';
+import { findInterface, uplinkOf } from '#src/base/carrier.ts';
 import { sameJson } from '#src/base/json.ts';
-import { type Millis, pause } from '#src/base/ports.ts';
+import { type Interfaces, type Millis, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
+import { createTask, type Monitor, type NextRound } from '#src/cluster/base/monitor.ts';
 import type { GuestNetworks } from '#src/cluster/base/node-deps.ts';
 import type { ProbeFinding } from '#src/cluster/base/probe-report.ts';
 import { healthRecord, type NetworkState } from '#src/cluster/ledger/health-records.ts';
@@ -38,7 +38,7 @@ const FLAPPING_MS: Millis = 30 * 60_000;
 
 const ALWAYS_UP: UplinkHistory = { works: true, changedAt: -Infinity, downFor: 0, losses: [] };
 
-export interface UplinkWatch extends Loop {
+export interface UplinkWatch extends Monitor {
   /** The networks that have had an uplink since this daemon started, here or on a peer, sorted by name. */
   networks(): readonly NetworkState[];
   /** Replaces the findings of the probes. A fault expires unless it is repeated, because the reporter may have failed. */
@@ -47,8 +47,9 @@ export interface UplinkWatch extends Loop {
   warnings(): readonly Condition[];
 }
 
-const INTERVAL_MS: Millis = 1_000;
-/** A loss is confirmed by a second probe, because the files of an interface are not read atomically. */
+/** The changes of the ledger within this time share a round. */
+const GATHER_MS: Millis = 1_000;
+/** A loss is confirmed by a second reading, because the interfaces may be in the middle of a change. */
 const CONFIRM_MS: Millis = 250;
 const FINDING_MS: Millis = 60_000;
 
@@ -57,12 +58,14 @@ export function createUplinkWatch(
   guests: GuestNetworks,
   changed: () => void,
 ): UplinkWatch {
-  const { clock, files } = deps.ports;
+  const { clock, network: host } = deps.ports;
   const histories = new Map<string, UplinkHistory>();
   let networks: readonly NetworkState[] = [];
   let findings: readonly ProbeFinding[] | undefined;
   let probedAt: Millis = clock.now();
-  const loop = createLoop(clock, round);
+  const task = createTask(clock, round);
+  host.onChange(task.wake);
+  guests.onChange(task.wake);
 
   function servicesByNetwork(): ReadonlyMap<string, readonly string[]> {
     const found = new Map<string, string[]>();
@@ -73,14 +76,14 @@ export function createUplinkWatch(
   }
 
   /** Returns the fault, or '' if there is none. Undefined for a host-only network, which needs no uplink. */
-  async function readCarrier(name: string): Promise<string | undefined> {
-    const why = await probeUplink(files, name);
+  function faultOf(all: Interfaces, name: string): string | undefined {
+    const why = uplinkOf(all, name);
     if (why.kind !== 'none') return why.kind === 'up' ? '' : why.reason;
-    return histories.has(name) || (await needsUplink(name)) ? why.reason : undefined;
+    return histories.has(name) || needsUplink(all, name) ? why.reason : undefined;
   }
 
   /** A bridge may lack its uplink from boot, as after a card was renamed. The guest checks report a missing bridge. */
-  async function needsUplink(name: string): Promise<boolean> {
+  function needsUplink(all: Interfaces, name: string): boolean {
     const worksOnPeer = deps
       .config()
       .nodes.some(
@@ -88,7 +91,7 @@ export function createUplinkWatch(
           id !== deps.self &&
           healthRecord(deps.ledger(), id)?.networks?.some((one) => one.name === name && !isDown(one)),
       );
-    return worksOnPeer && !skipsProbes(deps.config(), name) && interfaceExists(files, name);
+    return worksOnPeer && !skipsProbes(deps.config(), name) && findInterface(all, name) !== undefined;
   }
 
   function probeResult(
@@ -103,14 +106,10 @@ export function createUplinkWatch(
     return found === undefined ? {} : { probe: found.kind, why: found.why };
   }
 
-  async function check(name: string, services: readonly string[]): Promise<readonly NetworkState[]> {
+  function check(all: Interfaces, name: string, services: readonly string[]): readonly NetworkState[] {
     const history = histories.get(name) ?? ALWAYS_UP;
-    let why = await readCarrier(name);
-    if (why && history.works) {
-      await pause(clock, CONFIRM_MS);
-      why = await readCarrier(name);
-    }
-    if (why === undefined || loop.stopped.aborted) return [];
+    const why = faultOf(all, name);
+    if (why === undefined) return [];
     const result = why === '' ? probeResult(name) : {};
     const next = afterProbe(history, why === '' && result.probe === undefined, clock.now());
     histories.set(name, next);
@@ -129,16 +128,27 @@ export function createUplinkWatch(
     else deps.emit({ name: 'network.up', node, message: `On ${node}, ${network.name} has an uplink again` });
   }
 
-  async function round(): Promise<Millis> {
+  async function round(): Promise<NextRound> {
     const wanted = servicesByNetwork();
     for (const name of histories.keys()) if (!wanted.has(name)) histories.delete(name);
     const names = [...wanted.keys()].toSorted();
-    const found = (await Promise.all(names.map((name) => check(name, wanted.get(name) ?? [])))).flat();
-    if (!loop.stopped.aborted && !sameJson(found, networks)) {
+    const first = host.current();
+    if (first && names.some((name) => (histories.get(name) ?? ALWAYS_UP).works && faultOf(first, name))) {
+      await pause(clock, CONFIRM_MS);
+      await host.refresh();
+    }
+    const all = host.current();
+    // While the interfaces are unknown, the networks keep their states.
+    if (all === undefined || task.stopped.aborted) return undefined;
+    const began = clock.now();
+    const found = names.flatMap((name) => check(all, name, wanted.get(name) ?? []));
+    if (!sameJson(found, networks)) {
       networks = found;
       changed();
     }
-    return INTERVAL_MS;
+    const deadlines = [...histories.values()].flatMap((one) => [...deadlinesOf(one), probedAt + FINDING_MS]);
+    const next = Math.min(...deadlines.filter((at) => at > began));
+    return next === Infinity ? undefined : Math.ceil(next - began);
   }
 
   function warning(
@@ -166,11 +176,15 @@ export function createUplinkWatch(
   }
 
   return {
-    ...loop,
+    start: task.start,
+    reloaded: task.wake,
+    follow: () => task.wake(GATHER_MS),
+    stop: task.stop,
     networks: () => networks,
     probed(found) {
       findings = found;
       probedAt = clock.now();
+      task.wake();
     },
     warnings: () => [...networks.filter(isDown).map((one) => warning(deps.self, one)), ...peerWarnings()],
   };
@@ -185,10 +199,15 @@ function afterProbe(history: UplinkHistory, works: boolean, now: Millis): Uplink
   return { works, changedAt: now, downFor, losses: [now, ...history.losses.slice(0, 1)] };
 }
 
+/** Returns when the current state has lasted long enough to be trusted, and when the link stops flapping. */
+function deadlinesOf({ works, changedAt, downFor, losses }: UplinkHistory): readonly [Millis, Millis] {
+  const settling = works ? STABLE_AFTER_MS : Math.max(ALL_REPORTED_MS, LOST_AFTER_MS - downFor);
+  return [changedAt + settling, (losses[1] ?? -Infinity) + FLAPPING_MS];
+}
+
 function stateOf(history: UplinkHistory, now: Millis): NetworkState['state'] {
-  const lasted = now - history.changedAt;
-  if (!history.works)
-    return lasted < Math.max(ALL_REPORTED_MS, LOST_AFTER_MS - history.downFor) ? 'down' : 'lost';
-  if (lasted < STABLE_AFTER_MS) return 'returning';
-  return now - (history.losses[1] ?? -Infinity) < FLAPPING_MS ? 'flapping' : 'up';
+  const [settledAt, calmAt] = deadlinesOf(history);
+  if (!history.works) return now < settledAt ? 'down' : 'lost';
+  if (now < settledAt) return 'returning';
+  return now < calmAt ? 'flapping' : 'up';
 }

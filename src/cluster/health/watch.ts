@@ -5,7 +5,7 @@
  * would move the service to whichever node detects it last.
  */
 
-import { checkCarrier } from '#src/agents/carrier.ts';
+import { carrierFault } from '#src/base/carrier.ts';
 import { type Commands, type Millis, pause } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { abridgedOutput } from '#src/base/secrets/abridged-output.ts';
@@ -34,6 +34,9 @@ export interface HealthWatchDeps extends NodeContext {
   readonly redact: (text: string) => string;
 }
 
+/** A one-line description of the fault, or ''. Undefined while the network interfaces are unknown. */
+type Result = string | undefined;
+
 /** Delay before a first failure is rechecked. A failure must be confirmed because it causes services to move. */
 const RECHECK_MS: Millis = 1_000;
 /** How long a check that times out is repeated before it fails, because the host may only be overloaded. */
@@ -53,26 +56,27 @@ export function createHealthWatch(deps: HealthWatchDeps): Monitor & Pick<Publica
   async function watch(check: HealthCheck, mine: number): Promise<void> {
     while (run === mine) {
       let { why } = await attempt(check);
-      if (why !== '' && states.get(check.name)?.ok !== false) why = await confirm(check, mine);
+      if (why && states.get(check.name)?.ok !== false) why = await confirm(check, mine);
       if (run !== mine) return;
-      found(check, why);
+      if (why !== undefined) found(check, why);
       await untilDue(check);
     }
   }
 
   /** Repeats a check that has failed once, and returns the final result. */
-  async function confirm(check: HealthCheck, mine: number): Promise<string> {
+  async function confirm(check: HealthCheck, mine: number): Promise<Result> {
     const isTolerant = check.kind === 'ping' || check.hasDefaultTimeout === true;
     const end = clock.now() + (isTolerant ? OVERLOAD_MS : 0);
     for (;;) {
       await pause(clock, RECHECK_MS);
+      if (check.kind === 'carrier') await deps.ports.network.refresh();
       const { why, timedOut } = await attempt(check);
       // If the check fails on another node, its services would move here unless this node reports in time.
       if (!timedOut || clock.now() >= end || failingElsewhere.has(check.name) || run !== mine) return why;
     }
   }
 
-  async function attempt(check: HealthCheck): Promise<{ readonly why: string; readonly timedOut: boolean }> {
+  async function attempt(check: HealthCheck): Promise<{ readonly why: Result; readonly timedOut: boolean }> {
     let timedOut = false;
     const commands: Commands = {
       ...deps.ports.commands,
@@ -86,7 +90,7 @@ export function createHealthWatch(deps: HealthWatchDeps): Monitor & Pick<Publica
     return { why, timedOut };
   }
 
-  /** Waits for the check's interval, or until another node finds the check failing. */
+  /** Waits for the check's interval, until another node finds the check failing, or until a carrier may have changed. */
   function untilDue({ name, interval }: HealthCheck): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     const timer = clock.after(interval, resolve);
@@ -146,6 +150,10 @@ export function createHealthWatch(deps: HealthWatchDeps): Monitor & Pick<Publica
 
   const published = deps.publisher.add(HEALTH, record);
 
+  deps.ports.network.onChange(() => {
+    for (const { name, kind } of deps.config().health) if (kind === 'carrier') wakers.get(name)?.();
+  });
+
   function start(): void {
     run += 1;
     const { health } = deps.config();
@@ -166,15 +174,17 @@ export function createHealthWatch(deps: HealthWatchDeps): Monitor & Pick<Publica
   };
 }
 
-/** Resolves with a one-line description of the fault, or ''. Never rejects, and settles within the check's timeout. */
+/** Never rejects, and settles within the check's timeout. */
 async function runCheck(
   { kind, target, timeout }: HealthCheck,
-  { commands, files }: HealthWatchDeps['ports'],
+  { commands, network }: HealthWatchDeps['ports'],
   nodeName: string,
-): Promise<string> {
+): Promise<Result> {
   switch (kind) {
-    case 'carrier':
-      return checkCarrier(files, target);
+    case 'carrier': {
+      const all = network.current();
+      return all && carrierFault(all, target);
+    }
     case 'ping': {
       const answer = await pingOnce(commands, target);
       if (answer === 'unknown') return 'cannot run ping. Check that iputils-ping is installed';

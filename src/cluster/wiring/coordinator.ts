@@ -108,7 +108,7 @@ export function coordinate(
     shutdownDeadline: parts.shutdown.deadline,
     held: () => heldNodes(config(), self, membership),
     storageAwaitsFence: () => parts.drbd.waits().length > 0 || parts.lockspaces.awaitsFence(),
-    silentNetworks: createSilentNetworks({ self, config, membership, quorum, kernel: ports.kernel }),
+    silentNetworks: createSilentNetworks({ self, config, membership, quorum, network: ports.network }),
     falseFence: () =>
       findFalseFence({
         ledger: agreement.ledger,

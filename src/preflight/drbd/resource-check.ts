@@ -9,7 +9,8 @@ import { type DrbdDefinition, hasCopy, nodesMeant, valuesOf } from '#src/drbd/de
 import { setOption } from '#src/drbd/options.ts';
 import { type AskPorts, ask, askAsRoot } from '#src/preflight/ask-host.ts';
 import { firstProgram } from '#src/preflight/command-line.ts';
-import { LIST_ADDRESSES, type LinkUses, parseLinkUses } from '#src/preflight/link-use.ts';
+import { LIST_ADDRESSES } from '#src/base/interfaces.ts';
+import { type LinkUses, parseLinkUses } from '#src/preflight/link-use.ts';
 import { inspectPaths } from '#src/preflight/paths.ts';
 import {
   type Complaint,

@@ -1,7 +1,6 @@
 /** Simulates the environment outside the cluster: gateways, networks and health check programs. */
 import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { SimHost } from '#src/sim/host.ts';
 import type { Program } from '#src/sim/processes.ts';
 import type { World } from '#src/sim/world.ts';
 
@@ -42,12 +41,9 @@ export function createSurroundings(config: ClusterConfig, world: () => World): S
     return world().host(owner.id).answers && world().network.passes(by, owner.id, owner.link);
   }
 
-  /** Updates the carrier state in sysfs, where health checks read it. */
-  function show(host: SimHost, check: string): void {
+  function setCarrier(node: number, check: string, has: boolean): void {
     const found = config.health.find(({ name, kind }) => name === check && kind === 'carrier');
-    if (found === undefined) return;
-    const state = failing.has(`${host.id} ${check}`) ? '0' : '1';
-    host.disk.put(`/sys/class/net/${found.target}/carrier`, new TextEncoder().encode(state));
+    if (found) world().bridges.override(node, found.target, { flags: has ? ['UP', 'LOWER_UP'] : ['UP'] });
   }
 
   return {
@@ -72,7 +68,7 @@ export function createSurroundings(config: ClusterConfig, world: () => World): S
         if (node !== undefined && host.id !== node) continue;
         if (passes) failing.delete(`${host.id} ${check}`);
         else failing.add(`${host.id} ${check}`);
-        show(host, check);
+        setCarrier(host.id, check, passes);
       }
     },
     programs(node) {

@@ -2,7 +2,7 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { parseInterfaces } from '#src/agents/interfaces.ts';
+import { parseInterfaces } from '#src/base/interfaces.ts';
 import { agents } from '#src/agents/registry.ts';
 import type { Operation } from '#src/config/agent.ts';
 import { type Fixture, makeFixture } from '#test/agents/fixture.ts';

@@ -46,6 +46,11 @@ function guest(name: string, attributes: Record<string, string>): ServiceConfig 
 function host(attributes: Record<string, string>, initial: Partial<typeof HEALTHY> = {}) {
   const world = { ...HEALTHY, ...initial };
   const noAgent = { error: 'Guest agent is not responding', code: 86 };
+  const listed = (): string =>
+    JSON.stringify([
+      { ifname: 'br0', flags: world.carrier === '1' ? ['UP', 'LOWER_UP'] : ['UP'], addr_info: [] },
+      { ifname: 'vnet0', flags: [], addr_info: [], ...(world.attached && { master: 'br0' }) },
+    ]);
   const { operation, during, advance, calls } = scriptLibvirt({
     domstate: [() => world.domstate],
     domjobinfo: [() => world.domjobinfo],
@@ -60,20 +65,12 @@ function host(attributes: Record<string, string>, initial: Partial<typeof HEALTH
       },
     ],
     sh: [() => world.dd],
-    ip: [(_, line) => (line.includes('route') ? world.route : world.neighbor)],
+    ip: [(_, line) => (line.includes('route') ? world.route : line.includes('address') ? listed() : world.neighbor)],
   });
   const { clock, files, commands } = operation.ports;
   const ports: typeof operation.ports = {
     clock,
-    files: {
-      ...files,
-      list: async (path) => (path.startsWith('/sys/') ? [] : files.list(path)),
-      read: async (path) => (path.endsWith('/carrier') ? Buffer.from(world.carrier) : files.read(path)),
-      stat: async (path) =>
-        path.endsWith('/vnet0/master') && world.attached
-          ? { size: 0, mode: 0o755, uid: 0, kind: 'directory' }
-          : files.stat(path),
-    },
+    files,
     commands: {
       ...commands,
       follow: () => () => {},

@@ -29,7 +29,7 @@ function find(
     self: 1,
     ping: { answering: () => (ping === undefined || ping === 'dead for long' ? [] : ['10.0.0.254']) },
     commands: { run: async () => ({ kind: 'exited', code, stdout: '', stderr: '' }) } as unknown as Commands,
-    kernel: { carrier: (one) => carriers[one] },
+    network: { carrier: (one) => carriers[one], refresh: async () => {} },
   });
 }
 const links = (...has: readonly boolean[]) =>

@@ -285,7 +285,7 @@ describe("a restart of the host's networking", () => {
 
   test('is only reported for a bridge that filters VLANs', async () => {
     const world = await pair();
-    world.host(1).disk.put('/sys/class/net/br0/bridge/vlan_filtering', Buffer.from('1\n'));
+    world.bridges.override(1, 'br0', { filtersVlans: true });
     world.apply({ kind: 'restart-network', node: 1, ms: 1_000 });
     await world.run(15_000);
     expect(warning(world, 2, 'guest.detached')).toContain('br0 filters VLANs');

@@ -7,7 +7,7 @@ import { createProblems } from '#src/config/reading/problems.ts';
 import { parseXml } from '#src/config/xml/parse.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
-import { createKernel } from '#src/host/kernel.ts';
+import { ownAddresses } from '#src/host/own-addresses.ts';
 import { checkHost, selectRequirements } from '#src/preflight/check-host.ts';
 import { questionsOf, type ReadText } from '#src/preflight/questions.ts';
 import { parseJournal } from '#src/resources/node/journal-format.ts';
@@ -30,10 +30,8 @@ export async function problemsHere(read: ReadText, files: Files, isOwn: boolean)
   const hostname = await readHostname(files);
   const journal = await files.read(`${RUN_DIRECTORY}/operations.json`).then(parseJournal, String);
   const named = nodeOfHost(nodes, hostname);
-  const kernel = createKernel();
-  const addressed = nodes.find(({ addresses }) =>
-    addresses.some(({ ip }) => kernel.carrier(ip) !== undefined),
-  );
+  const own = ownAddresses();
+  const addressed = nodes.find(({ addresses }) => addresses.some(({ ip }) => own.includes(ip)));
   // A running daemon may have been started with a different node name.
   const self = named ?? (journal === undefined ? undefined : addressed);
   const questions = questionsOf(read, agents, (self ?? addressed)?.name);
