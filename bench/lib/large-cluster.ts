@@ -125,7 +125,7 @@ export async function startNode(self: NodeConfig, root: string): Promise<{ node:
     agents: createRegistry([guestAgent()]),
     catalog: createAgentCatalog({ commands, clock, log }),
     measureMemory: () => ({ capacityMiB: GUESTS_PER_HOST * GUEST_MIB, needs }),
-    guestNetworks: { known: () => [], current: async () => [] },
+    guestNetworks: { known: () => [], onChange: () => {}, current: async () => [] },
     events,
     drbd: createDrbdModel({ clock, commands, files }, createDrbd(commands), log),
     runDirectory: directory,
@@ -137,6 +137,13 @@ export async function startNode(self: NodeConfig, root: string): Promise<{ node:
       random: createRandom(),
       datagrams: createDatagrams(),
       sessions: createSessions(),
+      network: {
+        current: () => [],
+        refresh: async () => {},
+        onChange: () => {},
+        carrier: () => undefined,
+        interfaceOf: () => undefined,
+      },
       https: { connect: async () => ({ kind: 'unreachable', reason: 'the benchmark has no HTTPS servers' }) },
     },
     configuration: {

@@ -5,9 +5,9 @@
  * addresses are never assigned to a service or removed with one.
  */
 import { ADDRESS_AGENTS, canonicalIp } from '#src/base/address.ts';
+import type { Interface, InterfaceAddress } from '#src/base/ports.ts';
 import { HostError } from '#src/base/ports.ts';
 import type { Agent, MonitorResult, Operation, OperationResult } from '#src/config/agent.ts';
-import type { Interface, InterfaceAddress } from '#src/base/ports.ts';
 import { readInterfaces, runIp } from './interfaces.ts';
 import { catchHostError, explainOutcome, failed } from './outcome-messages.ts';
 

@@ -1,7 +1,13 @@
 /** Reads a host's network interfaces and their addresses from `ip -json -details address`. See ip-address(8). */
 import { canonicalIp } from './address.ts';
 import { parseJson } from './json.ts';
-import { type Command, type Commands, type InterfaceAddress, type Interfaces, OUTPUT_LIMIT } from './ports.ts';
+import {
+  type Command,
+  type Commands,
+  type InterfaceAddress,
+  type Interfaces,
+  OUTPUT_LIMIT,
+} from './ports.ts';
 
 export const LIST_ADDRESSES = ['-json', '-details', 'address', 'show'] as const;
 

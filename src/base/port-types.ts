@@ -2,8 +2,8 @@
 
 import type { HostError } from './errors.ts';
 import type { Https } from './https-port.ts';
-import type { HostNetwork } from './network-port.ts';
 import type { LockManager } from './lock-port.ts';
+import type { HostNetwork } from './network-port.ts';
 
 /** Milliseconds: monotonic from `Clock.now`, or since 1970 from `Clock.wall`. */
 export type Millis = number;

@@ -28,6 +28,6 @@ export function followNetworkEvents(changed: () => void): (() => void) | undefin
   const byte = Buffer.alloc(1);
   return () => {
     // After an overflow, the first call fails, and the kernel queues no events until the queue is empty.
-    for (let failures = 0; failures < 2; ) if (libc.recv(fd, byte, 1n, 0) < 0n) failures += 1;
+    for (let failures = 0; failures < 2;) if (libc.recv(fd, byte, 1n, 0) < 0n) failures += 1;
   };
 }

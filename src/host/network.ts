@@ -24,7 +24,11 @@ const TIMEOUT_MS: Millis = 5_000;
 const IP = { env: { PATH: USUAL_PATH }, timeout: TIMEOUT_MS, series: 'ip address' };
 
 export function createHostNetwork(
-  { clock, commands, log }: Pick<Host, 'clock' | 'log'> & { readonly commands: Pick<Host['commands'], 'run'> },
+  {
+    clock,
+    commands,
+    log,
+  }: Pick<Host, 'clock' | 'log'> & { readonly commands: Pick<Host['commands'], 'run'> },
   followEvents = followNetworkEvents,
 ): Host['network'] {
   const listeners: (() => void)[] = [];

@@ -378,6 +378,7 @@ export class Membership {
   }
 
   readonly rejectedAt: HeartbeatExchange['rejectedAt'] = (to) => this.#heartbeats.rejectedAt(to);
+  readonly shortPath = (peer: NodeId, link: number) => this.#heartbeats.paths.short(peer, link);
   /** Why there is no session with a peer. */
   readonly sessionProblem = (id: NodeId): string => this.#sessions.problem(id);
   /** See Admission. */

@@ -1,7 +1,8 @@
 /** Checks that this host has its own addresses, and is connected to the networks of the floating addresses. */
-import { parseInterfaces } from '#src/base/interfaces.ts';
+
 import { ipOf } from '#src/agents/mapped/addresses.ts';
 import { ipv4Bits } from '#src/base/address.ts';
+import { parseInterfaces } from '#src/base/interfaces.ts';
 import { parseJson } from '#src/base/json.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { type AskPorts, ask } from './ask-host.ts';

@@ -1,8 +1,8 @@
 /** Detects whether this host reaches an address over a network that guests or other machines use too. */
 import { canonicalIp } from '#src/base/address.ts';
+import { LIST_ADDRESSES } from '#src/base/interfaces.ts';
 import { parseJson } from '#src/base/json.ts';
 import { type AskPorts, ask } from './ask-host.ts';
-import { LIST_ADDRESSES } from '#src/base/interfaces.ts';
 import { LIST_ROUTES, parseLinkUses } from './link-use.ts';
 
 interface KernelRoute {

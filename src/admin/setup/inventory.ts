@@ -1,10 +1,9 @@
 /** Inspects a host before the cluster exists, with one shell script that runs locally or over SSH. */
-import type { Interface } from '#src/base/ports.ts';
-import { parseInterfaces } from '#src/base/interfaces.ts';
+
 import { canonicalIp } from '#src/base/address.ts';
-import type { Millis, Shell } from '#src/base/ports.ts';
+import { LIST_ADDRESSES, parseInterfaces } from '#src/base/interfaces.ts';
+import type { Interface, Millis, Shell } from '#src/base/ports.ts';
 import { LOCAL_BMCS } from '#src/fencing/drivers/select.ts';
-import { LIST_ADDRESSES } from '#src/base/interfaces.ts';
 import { LIST_ROUTES, type LinkUses, parseLinkUses } from '#src/preflight/link-use.ts';
 import { type HostWatchdogs, parseWatchdogs, WATCHDOG_PARTS } from './watchdog-inventory.ts';
 

@@ -1,7 +1,7 @@
 /** Extends the OCF agent IPaddr2 with link monitoring and an optional delay after a stop. */
 import { carrierFault } from '#src/base/carrier.ts';
-import type { Interface, Interfaces } from '#src/base/ports.ts';
 import { parseDuration } from '#src/base/duration.ts';
+import type { Interface, Interfaces } from '#src/base/ports.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
 import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
 import { readInterfaces } from '../interfaces.ts';

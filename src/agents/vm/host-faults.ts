@@ -1,12 +1,13 @@
 /** Detects faults in the host's network or storage that make a healthy guest look hung. */
+
+import { carrierFault, findInterface } from '#src/base/carrier.ts';
 import { DIRECT_DD } from '#src/base/coreutils.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { find, type XmlNode } from '#src/base/xml/tree.ts';
 import type { Operation } from '#src/config/agent.ts';
 import { diskOf } from '#src/libvirt/domain-xml.ts';
-import { carrierFault, findInterface } from '#src/base/carrier.ts';
-import { readInterfaces } from '../interfaces.ts';
 import { runProgram } from '../environment.ts';
+import { readInterfaces } from '../interfaces.ts';
 
 const PROGRAM_MS: Millis = 5_000;
 

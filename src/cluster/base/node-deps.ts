@@ -60,8 +60,9 @@ export interface NodeDeps
   readonly guestNetworks?: GuestNetworks;
   /** The optional ports are absent on hosts that lack them or do not need them. */
   readonly ports: MembershipDeps['ports'] &
-    Pick<Host, 'commands' | 'files' | 'https'> & { readonly network: HostNetwork } &
-    Partial<Pick<Host, 'probes' | 'lockManager' | 'watchdogs' | 'localBmc'>>;
+    Pick<Host, 'commands' | 'files' | 'https'> & { readonly network: HostNetwork } & Partial<
+      Pick<Host, 'probes' | 'lockManager' | 'watchdogs' | 'localBmc'>
+    >;
   /** Restarts this daemon after pending responses are sent; absent if unsupported. */
   readonly restart?: () => void;
   /** Returns the keys that a new daemon would use with that active version and file, or why it could not start. */

@@ -3,9 +3,9 @@
  * peer's kernel. If the kernel does not respond either, it reads the peer's BMC, and declares the peer dead if the power
  * is off or the BMC timer is no longer fed. In every other case the deadtime applies.
  */
-import { type HostNetwork, type Millis, type Probes, pause } from '#src/base/ports.ts';
+import { type Cancel, type HostNetwork, type Millis, type Probes, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
+import type { Monitor } from '#src/cluster/base/monitor.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { NodeConfig } from '#src/config/model.ts';
@@ -50,7 +50,10 @@ export function createEvidenceWatch(deps: EvidenceWatchDeps): EvidenceWatch {
   const began = new Map<NodeId, Millis>();
   const logins = new Map<NodeId, readonly Millis[]>();
   const found = new Map<NodeId, { readonly evidence: Evidence; readonly of: Incarnation | undefined }>();
-  const { start, stop, stopped } = createLoop(clock, check);
+  /** Each heartbeat postpones the check of its sender, so these timers expire only after a missed one. */
+  const timers = new Map<NodeId, Cancel>();
+  const stopping = new AbortController();
+  const stopped = stopping.signal;
 
   const silentFor = (id: NodeId): Millis => membership().peer(id)?.silentFor ?? Infinity;
   const isSilentSince = (id: NodeId, at: Millis): boolean => silentFor(id) > clock.now() - at;
@@ -94,20 +97,25 @@ export function createEvidenceWatch(deps: EvidenceWatchDeps): EvidenceWatch {
     }
   }
 
-  function check(): Millis {
-    dropRefutedEvidence();
-    const overdue = OVERDUE * config().heartbeat.keepalive;
-    let next = overdue;
-    for (const node of config().nodes) {
-      if (node.id === deps.self || running.has(node.id)) continue;
-      const left = overdue - silentFor(node.id);
-      if (left > 0) next = Math.min(next, left);
-      else if (!isSilentSince(node.id, began.get(node.id) ?? -Infinity) && isCandidate(node.id)) {
-        running.add(node.id);
-        void investigate(node).finally(() => running.delete(node.id));
-      }
-    }
-    return Math.ceil(next);
+  function checkWhenOverdue(id: NodeId, silence: Millis = 0): void {
+    timers.get(id)?.();
+    const delay = Math.ceil(OVERDUE * config().heartbeat.keepalive - silence);
+    if (!stopped.aborted)
+      timers.set(
+        id,
+        clock.after(delay, () => check(id)),
+      );
+  }
+
+  function check(id: NodeId): void {
+    const node = config().nodes.find((one) => one.id === id);
+    if (node === undefined || !isHeard(membership().peer(id)?.state)) return;
+    const isOverdue = silentFor(id) >= OVERDUE * config().heartbeat.keepalive;
+    checkWhenOverdue(id, isOverdue ? 0 : silentFor(id));
+    if (!isOverdue || running.has(id) || isSilentSince(id, began.get(id) ?? -Infinity) || !isCandidate(id))
+      return;
+    running.add(id);
+    void investigate(node).finally(() => running.delete(id));
   }
 
   /**
@@ -183,19 +191,19 @@ export function createEvidenceWatch(deps: EvidenceWatchDeps): EvidenceWatch {
     else if (hasSessions) devices.checkOpen(node.name);
   }
 
-  /** The default takes effect in a running daemon when the last node is upgraded. */
-  function startIfEnabled(): void {
-    if (config().heartbeat.fastFailover) start();
-  }
-
   return {
-    start: startIfEnabled,
-    reloaded: startIfEnabled,
+    heard({ sender }) {
+      dropRefutedEvidence();
+      if (config().heartbeat.fastFailover) checkWhenOverdue(sender);
+    },
     isInvestigating: (node) => running.has(node),
     of(node) {
       const evidence = found.get(node)?.evidence;
       return evidence !== undefined && isSilentSince(node, evidence.askedAt) ? evidence : undefined;
     },
-    stop,
+    stop() {
+      stopping.abort();
+      for (const cancel of timers.values()) cancel();
+    },
   };
 }

@@ -5,13 +5,13 @@
 import { canonicalIp } from '#src/base/address.ts';
 import type { Commands, Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
+import { createTask, type Monitor, type NextRound } from '#src/cluster/base/monitor.ts';
 import { isLoopback } from '#src/config/addresses/conflicts.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { firstReached } from '#src/fencing/isolation.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
-export interface HostWatch extends Loop {
+export interface HostWatch extends Monitor {
   /** Pings the host and resolves with the address that replied, if any. Settles within seconds and never rejects. */
   ask(node: NodeId): Promise<string | undefined>;
   /** The missing nodes whose hosts replied to the latest ping, with the address. */
@@ -23,6 +23,8 @@ export interface HostWatch extends Loop {
 export interface HostWatchDeps extends Pick<NodeContext, 'clock' | 'config' | 'self'> {
   /** Whether the node sends no heartbeats and the cluster is waiting for it to return or be confirmed off. */
   readonly isMissed: (node: NodeId) => boolean;
+  /** While all peers are up, none can be missed before the next change of a peer. */
+  readonly areAllUp: () => boolean;
   readonly commands: Commands;
 }
 
@@ -46,7 +48,9 @@ export function exclusiveAddresses(node: NodeId, { nodes }: ClusterConfig, self:
   return addressesOf(node).filter((ip) => !isLoopback(ip) && !shared.has(ip));
 }
 
-export function createHostWatch({ self, config, isMissed, commands, clock }: HostWatchDeps): HostWatch {
+export function createHostWatch(deps: HostWatchDeps): HostWatch {
+  const { self, config, isMissed, commands } = deps;
+  const { start, resume, stop } = createTask(deps.clock, pingAll);
   const found = new Map<NodeId, string>();
   const silent = new Set<NodeId>();
 
@@ -59,17 +63,19 @@ export function createHostWatch({ self, config, isMissed, commands, clock }: Hos
     return answer.at;
   }
 
-  async function pingAll(): Promise<Millis> {
+  async function pingAll(): Promise<NextRound> {
     // Results from an earlier absence do not apply to the next one.
     for (const id of found.keys()) if (!isMissed(id)) found.delete(id);
     for (const id of silent) if (!isMissed(id)) silent.delete(id);
     const others = config().nodes.filter(({ id }) => id !== self && isMissed(id));
     await Promise.all(others.map(({ id }) => ask(id)));
-    return PING_INTERVAL;
+    return others.length === 0 && deps.areAllUp() ? undefined : PING_INTERVAL;
   }
 
   return {
-    ...createLoop(clock, pingAll),
+    start,
+    peerChanged: resume,
+    stop,
     ask,
     answering: () => new Map([...found].filter(([node]) => isMissed(node))),
     silent: () => new Set([...silent].filter(isMissed)),

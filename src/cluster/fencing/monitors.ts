@@ -54,6 +54,10 @@ export function createFencingMonitors(deps: FencingMonitorsDeps): FencingMonitor
   const hosts = createHostWatch({
     ...deps,
     commands: ports.commands,
+    areAllUp: () =>
+      membership()
+        .peers()
+        .every(({ state }) => state === 'up'),
     // Nothing waits for the power state of a node that has left or was fenced.
     isMissed: (id) => !isHeard(id) && (epoch() === undefined || awaitsFence(ledger(), id)),
   });

@@ -9,7 +9,7 @@
 import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
-import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
+import { createTask, type Monitor, type NextRound } from '#src/cluster/base/monitor.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { isWanted, mayFollowBlackout } from '#src/cluster/ledger/power-intent.ts';
 import { awaitsFence, lastFenceFacts, powerOnOf } from '#src/cluster/ledger/records.ts';
@@ -93,7 +93,7 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
   /** The time of each node's record when this daemon started, which identifies that record. */
   const recordedAtStart = new Map<NodeId, Millis>();
   const startedAt = clock.now();
-  const { start, stop, stopped } = createLoop(clock, check);
+  const { start, resume, stop, stopped } = createTask(clock, check);
   /** Since when this node coordinates a view without a majority, monotonic ms. */
   let minoritySince: Millis | undefined;
 
@@ -167,8 +167,15 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
       for (const known of [results, wasReset]) known.delete(id);
   }
 
-  /** Resolves with the delay until the next check. */
-  async function check(): Promise<Millis> {
+  /** No node can be missing before such a view has ended or its ledger has changed. */
+  function isComplete(): boolean {
+    const members = membership().agreement.activeView?.members ?? [];
+    return config().nodes.every(
+      ({ id }) => members.some((one) => one.id === id) && nodeRecord(ledger(), id).standing === 'member',
+    );
+  }
+
+  async function check(): Promise<NextRound> {
     const nodes = missing();
     forgetReturned();
     const isNew = nodes.every(({ id }) => nodeRecord(ledger(), id).standing === 'never');
@@ -176,7 +183,7 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
     if (isEarly() || isIdle || nodes.some(({ id }) => deps.isHeard(id))) {
       // Earlier readings may be out of date.
       readings.clear();
-      return CHECK_EVERY;
+      return isComplete() ? undefined : CHECK_EVERY;
     }
     const couldAct = mayAct();
     if (couldAct) nodes.forEach(noteFence);
@@ -321,6 +328,8 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
       for (const { id } of config().nodes) recordedAtStart.set(id, nodeRecord(ledger(), id).since);
       start();
     },
+    follow: resume,
+    viewEnded: resume,
     powered: () =>
       new Map(
         [...readings].flatMap(([id, power]) =>

@@ -1,14 +1,16 @@
 /**
  * Reports link state changes and link faults, once two consecutive checks, one keepalive apart, have the same result.
+ * The checks run only while the heartbeats show that something is wrong.
  */
 import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
+import { createTask, type Monitor, type NextRound } from '#src/cluster/base/monitor.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeAddress } from '#src/config/model.ts';
-import { isHeard } from '#src/membership/peer-machine.ts';
+import { isHeard, OVERDUE } from '#src/membership/peer-machine.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import type { Heartbeat } from '#src/wire/types.ts';
 import { type LinkFault, linkFaults } from './link-faults.ts';
 
 export interface LinkWatch extends Monitor {
@@ -22,12 +24,19 @@ interface Debounced<T> {
   seen: T;
 }
 
+/** Clocks synchronized by NTP differ by far less, and a heartbeat is never this late. */
+export const MAX_SKEW_MS: Millis = 10_000;
+/** A recovery needs two checks after the last sign of a fault. */
+const LAST_CHECKS = 3;
+const NOTIFY_MS: Millis = 5_000;
+
 export function linkAddress({ nodes }: ClusterConfig, node: NodeId, link: number): NodeAddress | undefined {
   return nodes.find(({ id }) => id === node)?.addresses[link];
 }
 
-export function createLinkWatch(deps: NodeContext): LinkWatch {
-  const { config, membership } = deps;
+/** `suspect` is called every NOTIFY_MS while reporting/links may find a fault, and once afterward. */
+export function createLinkWatch(deps: NodeContext, suspect: () => void): LinkWatch {
+  const { clock, config, membership } = deps;
   const up = new Map<NodeId, Map<string, Debounced<boolean>>>();
   const faults = new Map<string, Debounced<string>>();
   /** The warning for each link whose fault has been reported. */
@@ -38,6 +47,13 @@ export function createLinkWatch(deps: NodeContext): LinkWatch {
   const unproven = new Set<string>();
   /** Whether the last check found no fault and none is reported. */
   let quiet = true;
+  const task = createTask(clock, round);
+  let checksLeft = LAST_CHECKS;
+  /** When each peer's last heartbeat arrived on each link. */
+  const arrivals = new Map<NodeId, Millis[]>();
+  let failedSends = 0;
+  let suspectAt: Millis = -Infinity;
+  let notifiedAt: Millis = -Infinity;
 
   function carrier(link: number): boolean | undefined {
     const own = linkAddress(config(), deps.self, link);
@@ -91,8 +107,8 @@ export function createLinkWatch(deps: NodeContext): LinkWatch {
     if (!isReported) deps.emit({ name: 'link.fault', message: text, data: { link } });
   }
 
-  function check(): Millis {
-    const { links, keepalive } = config().heartbeat;
+  function check(): void {
+    const { links } = config().heartbeat;
     // A peer whose daemon is restarting is down on all links, and its wait already explains that.
     const peers = membership()
       .peers()
@@ -119,7 +135,7 @@ export function createLinkWatch(deps: NodeContext): LinkWatch {
       carrier,
       unbound: membership().unbound,
     });
-    if (found.length === 0 && quiet) return keepalive;
+    if (found.length === 0 && quiet) return;
     for (const [index, link] of links.entries()) {
       const fault = found.find((one) => one.link === link);
       if (isNew(faults, link, fault?.text ?? '', '')) {
@@ -132,11 +148,50 @@ export function createLinkWatch(deps: NodeContext): LinkWatch {
         deps.emit({ name: 'link.ok', message: `link ${link} has recovered`, data: { link } });
     }
     quiet = found.length === 0 && unproven.size === 0;
-    return keepalive;
+  }
+
+  function round(): NextRound {
+    check();
+    const peers = membership().peers();
+    checksLeft = quiet && peers.every(({ state }) => state !== 'late') ? checksLeft - 1 : LAST_CHECKS;
+    return checksLeft > 0 ? config().heartbeat.keepalive : undefined;
+  }
+
+  function resume(): void {
+    // Sessions leave a silent link sooner if it is known to have no carrier.
+    if (checksLeft === 0) void deps.ports.network.refresh();
+    checksLeft = LAST_CHECKS;
+    task.resume();
+  }
+
+  /** Whether another link to the sender is silent, or this link has a fault at either end. */
+  function isImpaired({ sender, link, echoes }: Heartbeat): boolean {
+    const { nodes, heartbeat } = config();
+    const times = arrivals.getOrInsertComputed(sender, () => heartbeat.links.map(() => -Infinity));
+    times[link] = clock.now();
+    return (
+      clock.now() - Math.min(...times) > OVERDUE * heartbeat.keepalive ||
+      echoes.filter((echo) => echo.up).length < nodes.length - 1 ||
+      membership().shortPath(sender, link) !== undefined
+    );
   }
 
   return {
-    ...createLoop(deps.clock, check),
+    start: task.start,
+    peerChanged: resume,
+    heard(heartbeat) {
+      const { blocked = [], wall = clock.wall() } = heartbeat;
+      const { failed } = membership().traffic;
+      const hasFault = isImpaired(heartbeat);
+      if (hasFault) resume();
+      const isSkewed = Math.abs(wall - clock.wall()) >= MAX_SKEW_MS;
+      if (hasFault || isSkewed || blocked.length > 0 || failed > failedSends) suspectAt = clock.now();
+      failedSends = failed;
+      if (suspectAt < notifiedAt || clock.now() - notifiedAt < NOTIFY_MS) return;
+      notifiedAt = clock.now();
+      suspect();
+    },
+    stop: task.stop,
     warnings: () => [...warnings.values()],
     deaf: () =>
       new Map(

@@ -34,7 +34,7 @@ import { createNoQuorum } from './no-quorum.ts';
 import { yieldToPeer } from './precedence.ts';
 import { type RoleKeeper, type RoleKeeperDeps, startRoleKeeper } from './role-keeper.ts';
 import { createTimerFeeder } from './timer-feeder.ts';
-import { createQuorumWatch, type QuorumWatch, type QuorumWatchDeps } from './watch.ts';
+import { createQuorumWatch, idsOf, type QuorumWatch, type QuorumWatchDeps } from './watch.ts';
 import { createWatchdogController, type WatchdogController } from './watchdog-controller.ts';
 import { createWatchdogNotes } from './watchdog-note.ts';
 import { type Support, supportOf, WITNESS } from './watchdog-policy.ts';
@@ -99,6 +99,7 @@ export interface QuorumController
   cutOff(): Promise<CutOff>;
   viewChanged(): void;
   readonly handOver: RoleKeeper['handOver'];
+  readonly reviewRole: RoleKeeper['review'];
   forbidsStart(): string | undefined;
   forbidsPrerequisites(): string | undefined;
   readonly watchdog: WatchdogController | undefined;
@@ -320,6 +321,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
   /** Makes the coordinator form a new view if the current one has gained or lost quorum since it was formed. */
   function changed(): void {
     isolation.witnessChanged();
+    roleKeeper?.review();
     const { agreement } = membership();
     if (agreement.isCoordinator && (watch.promised() || hasQuorumChanged())) {
       log.info({ reason: watch.now().reason }, 'quorum has changed; forming a new view');
@@ -379,6 +381,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       roleKeeper = startRoleKeeper({ ...deps, view, watch, isUpgraded });
     },
     handOver: (leaver) => roleKeeper?.handOver(leaver) === true,
+    reviewRole: (heard) => roleKeeper?.review(heard),
     forbidsStart,
     forbidsPrerequisites() {
       if (!guardsDisks()) return undefined;
@@ -425,8 +428,4 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       feeder?.stop();
     },
   };
-}
-
-function idsOf(members: readonly Member[]): readonly NodeId[] {
-  return members.map(({ id }) => id);
 }

@@ -2,7 +2,7 @@
 import { sameJson } from '#src/base/json.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
+import { createTask, type Task } from '#src/cluster/base/monitor.ts';
 import {
   isIndependent,
   isRoleInvalid,
@@ -20,6 +20,7 @@ import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import { hasMajority, judgeQuorum } from '#src/membership/quorum.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
+import type { Heartbeat } from '#src/wire/types.ts';
 import { isRenewal, neutralRole, roleAlone, roleTogether, type TogetherFacts } from './role-rules.ts';
 import type { QuorumWatch } from './watch.ts';
 
@@ -40,6 +41,8 @@ export interface RoleKeeper {
    * witness has just failed. Returns whether the departure may be recorded.
    */
   handOver(leaver: NodeId | undefined): boolean;
+  /** Must be called with each heartbeat, and after a change of the ledger, the vote, cluster.xml or a guest's disks. */
+  review(heard?: Heartbeat): void;
   stop(): void;
 }
 
@@ -61,9 +64,11 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
   let neutralSince: Millis | undefined;
   let votedAt = clock.now();
   let remaining: string | undefined;
+  /** Whether the view has the vote and the record is current, so that only a call of `review` can lead to a change. */
+  let isSettled = false;
 
   const store = async (role: WitnessRole | null): Promise<boolean> =>
-    !loop.stopped.aborted && agreement.replicate(new Map([[WITNESS_ROLE_KEY, role]]));
+    !task.stopped.aborted && agreement.replicate(new Map([[WITNESS_ROLE_KEY, role]]));
 
   const withPair = (role: WitnessRole): WitnessRole => (role.optional ? { ...role, ...pair } : role);
 
@@ -113,6 +118,7 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
       }),
     );
     if (wanted.independent !== undefined) mayHaveGranted = true;
+    isSettled = wanted.lastVote !== undefined && sameJson(wanted, current);
     if (sameJson(wanted, current)) return;
     if (isRenewal(current, wanted, view.epoch) && !hasNoWitness(seen)) {
       // The current record stays valid until the vote has moved.
@@ -184,15 +190,16 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
     }
   }
 
-  const loop: Loop = createLoop(clock, async () => {
+  const task: Task = createTask(clock, async () => {
+    if (isSettled) [isSettled, votedAt] = [false, clock.now()];
     const current = witnessRole(agreement.ledger);
     // A node that loses its vote may still be independent, so the record describes the old pair until the change is active.
     const isChanging = watch.votes().otherVersions !== undefined && !sameJson(current.pair, pairIds);
     if (current.survivors !== undefined) await followWaiver(current);
     else if (peer !== undefined && !isChanging) await (voters.length > 1 ? together(peer) : alone(peer));
-    return config().heartbeat.keepalive / (neutralSince === undefined ? 1 : 4);
+    return isSettled ? undefined : config().heartbeat.keepalive / (neutralSince === undefined ? 1 : 4);
   });
-  if (isWitnessedPair(config()) || witnessRole(agreement.ledger).survivors !== undefined) loop.start();
+  if (isWitnessedPair(config()) || witnessRole(agreement.ledger).survivors !== undefined) task.start();
   else void remove();
   return {
     handOver(leaver) {
@@ -205,10 +212,15 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
         deps.membership().peer(peer.id)?.heartbeat !== undefined;
       const other = voters.find(({ id }) => id !== leaver);
       remaining = isPossible ? other?.incarnation.boot : undefined;
+      if (remaining !== undefined) task.resume();
       // The latest record differs from the committed one while the independence is being withdrawn.
       const ledgers = [agreement.ledger, committedLedger(agreement)];
       return remaining === undefined || ledgers.every((ledger) => isIndependent(ledger, remaining));
     },
-    stop: loop.stop,
+    review(heard) {
+      const usesWitness = heard !== undefined && !heard.lacksWitness && !heard.race?.twoNode;
+      if (!usesWitness || watch.lacksWitness() || !watch.hasOwnVote()) task.resume();
+    },
+    stop: task.stop,
   };
 }

@@ -371,6 +371,6 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
   };
 }
 
-function idsOf(members: readonly Member[]): readonly NodeId[] {
+export function idsOf(members: readonly Member[]): readonly NodeId[] {
   return members.map(({ id }) => id);
 }

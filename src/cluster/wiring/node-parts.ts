@@ -129,7 +129,8 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks) {
 
   const disks: DiskManager = createDiskManager({
     ...shared,
-    definitionOf: (guest) => guests.definitionOf(guest),
+    // The definitions decide whether the witness may be waived.
+    definitionOf: (guest) => guests.definitionOf(guest).finally(quorum.reviewRole),
     store: (users) => guests.storeDiskUsers(users),
     doubt: () => orderExecutor.doubts(),
     storageChanged: () => watches.healthChanged(),

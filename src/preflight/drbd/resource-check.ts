@@ -3,13 +3,13 @@
  * number of programs run does not depend on the number of resources.
  */
 
+import { LIST_ADDRESSES } from '#src/base/interfaces.ts';
 import { didYouMean, suggestion } from '#src/base/suggest.ts';
 import { installCommand } from '#src/conditions/packages.ts';
 import { type DrbdDefinition, hasCopy, nodesMeant, valuesOf } from '#src/drbd/definitions.ts';
 import { setOption } from '#src/drbd/options.ts';
 import { type AskPorts, ask, askAsRoot } from '#src/preflight/ask-host.ts';
 import { firstProgram } from '#src/preflight/command-line.ts';
-import { LIST_ADDRESSES } from '#src/base/interfaces.ts';
 import { type LinkUses, parseLinkUses } from '#src/preflight/link-use.ts';
 import { inspectPaths } from '#src/preflight/paths.ts';
 import {

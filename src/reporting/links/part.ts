@@ -10,9 +10,9 @@ import { createPortWatch, type PortWatch } from './port-watch.ts';
 
 export function createLinkChecks(context: PartContext): Part<'links'> {
   const ports = wirePortWatch(context);
-  const { start, stop, warnings } = combined([ports ?? {}, createClockWatch(context)]);
+  const { start, follow, stop, warnings } = combined([ports ?? {}, createClockWatch(context)]);
   // The other nodes detect these faults on their own.
-  return { start, stop, localWarnings: warnings, methods: { refresh: async () => ports?.refresh() } };
+  return { start, follow, stop, localWarnings: warnings, methods: { refresh: async () => ports?.refresh() } };
 }
 
 function wirePortWatch(context: PartContext): PortWatch | undefined {

@@ -32,6 +32,8 @@ export interface PortWatchDeps extends Pick<NodeContext, 'clock' | 'nodeName' | 
 export interface PortWatch extends Loop {
   /** Probes every path now, as often as a fault requires. */
   refresh(): Promise<void>;
+  /** Must be called when the heartbeats may show a fault. See cluster/health/link-watch.ts. */
+  follow(): void;
   warnings(): readonly Condition[];
 }
 
@@ -50,6 +52,7 @@ interface Path {
 const IDLE_INTERVAL_MS: Millis = 5_000;
 /** The interval while a fault is being confirmed. */
 const CHECK_INTERVAL_MS: Millis = 2_000;
+/** A healthy path is probed in the first check after this time, and no check is needed for another idle interval. */
 const HEALTHY_INTERVAL_MS: Millis = 15_000;
 /** This allows for two retransmissions of the SYN. */
 const TIMEOUT_MS: Millis = 3_500;
@@ -67,6 +70,7 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
   let paths = new Map<string, Path>();
   let warnings = new Map<string, { readonly warning: Condition; readonly link: string }>();
   let firewall: string | undefined;
+  const loop = createLoop(clock, check);
   const trouble = { key: '', checks: 0 };
 
   async function probe(path: Path, timeout = TIMEOUT_MS): Promise<void> {
@@ -76,6 +80,7 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
     const result = await deps.connect(local.ip, { host: remote.ip, port: remote.port }, timeout);
     path.probedAt = clock.now();
     path.failures = isBlocked(result) ? path.failures + 1 : 0;
+    if (path.failures === 1) loop.wake(CHECK_INTERVAL_MS);
     if (!isBlocked(result)) path.result = undefined;
     // ICMP errors are rate-limited, so a rejected connection sometimes times out instead.
     else if (result !== 'timed-out' || path.result === undefined) path.result = result;
@@ -98,8 +103,10 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
     else if (age < CHECK_INTERVAL_MS && silentFor < CHECK_INTERVAL_MS) path.rejections++;
   }
 
-  function probeAll(peers: readonly PeerView[]): void {
+  /** Returns whether the healthy paths were due. They are probed together, so that they share a wakeup. */
+  function probeAll(peers: readonly PeerView[]): boolean {
     const known = paths;
+    const isDue = known.values().some(({ probedAt }) => clock.now() - probedAt >= HEALTHY_INTERVAL_MS);
     paths = new Map();
     for (const { id: node, links, incarnation } of peers) {
       for (const [link, { up, silentFor = Infinity }] of links.entries()) {
@@ -117,9 +124,10 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
         countRejections(path, silentFor);
         const age = clock.now() - path.probedAt;
         // Each probe requires a newer heartbeat, so that a dead daemon or a cut cable is not reported as a firewall.
-        if (silentFor < age && (path.failures > 0 || age >= HEALTHY_INTERVAL_MS)) void probe(path);
+        if (silentFor < age && (path.failures > 0 || isDue || !known.has(key))) void probe(path);
       }
     }
+    return isDue || paths.size === 0;
   }
 
   function warningsOf(from: NodeId, blocked: readonly BlockedLink[], peers: readonly PeerView[]) {
@@ -164,7 +172,7 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
   function check(): Millis {
     const all = deps.peers();
     const peers = all.filter(({ state }) => isHeard(state));
-    probeAll(peers);
+    const isDone = probeAll(peers);
     const blocked = [...paths.values()].flatMap(
       ({ node, link, failures, result, rejections }): BlockedLink[] => [
         ...(failures >= FAILURES && result !== undefined ? [{ node, link, result, udp: false }] : []),
@@ -190,13 +198,13 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
       ...(firewall !== undefined && { firewall }),
     });
     const isSuspected = [...paths.values()].some(({ failures, rejections }) => failures + rejections > 0);
-    return isSuspected || (trouble.checks > 0 && trouble.checks <= FAILURES)
-      ? CHECK_INTERVAL_MS
-      : IDLE_INTERVAL_MS;
+    if (isSuspected || (trouble.checks > 0 && trouble.checks <= FAILURES)) return CHECK_INTERVAL_MS;
+    return IDLE_INTERVAL_MS + (isDone && found.size === 0 ? HEALTHY_INTERVAL_MS : 0);
   }
 
   return {
-    ...createLoop(clock, check),
+    ...loop,
+    follow: () => loop.wake(CHECK_INTERVAL_MS),
     async refresh() {
       const tests = [...paths.values()].map(async (path) => {
         for (let attempt = 0; attempt < FAILURES; attempt++) {

@@ -4,9 +4,9 @@
  */
 import { sameJson } from '#src/base/json.ts';
 import type { Millis, Taps } from '#src/base/ports.ts';
-import { createLoop } from '#src/cluster/base/monitor.ts';
+import { createTask } from '#src/cluster/base/monitor.ts';
 import type { ProbeFinding, ProbeReport } from '#src/cluster/base/probe-report.ts';
-import { healthRecord } from '#src/cluster/ledger/health-records.ts';
+import { healthRecord, type NetworkState } from '#src/cluster/ledger/health-records.ts';
 import { lacksCarrier, skipsProbes } from '#src/cluster/ledger/network-records.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { probeAddress } from '#src/wire/probe-frames.ts';
@@ -54,7 +54,7 @@ export function createNetworkProbes(context: PartContext): Part<'networks'> {
   if (host === undefined) return { methods };
 
   const guestPorts = createGuestPortWatch(context);
-  const loop = createLoop(context.clock, async () => {
+  const loop = createTask(context.clock, async () => {
     stored ??= await loadProvenPaths(ports.files, host.provenPath);
     stored.forget((name) => skipsProbes(config(), name));
     const peers = state.view?.members.flatMap(({ id }) => (id === self ? [] : id)) ?? [];
@@ -64,6 +64,7 @@ export function createNetworkProbes(context: PartContext): Part<'networks'> {
     for (const node of peers) if (needsReport(node, stored)) void compareWith(node);
     publish();
     await guestPorts.check([...networks.values()].flatMap((network) => network.guestPorts()));
+    if (networks.size === 0) return undefined;
     return round < quickUntil ? QUICK_ROUND_MS : ROUND_MS;
   });
 
@@ -91,9 +92,13 @@ export function createNetworkProbes(context: PartContext): Part<'networks'> {
   }
 
   /** The record may be that of the previous boot, which lets the probes begin before the node has joined. */
-  async function probeAll(taps: Taps, proven: ProvenPaths): Promise<void> {
+  function wantedNetworks(): readonly NetworkState[] {
     const used = config().nodes.length > 1 ? healthRecord(context.ledger(), self)?.networks : undefined;
-    const wanted = used?.filter(({ name }) => !skipsProbes(config(), name)) ?? [];
+    return used?.filter(({ name }) => !skipsProbes(config(), name)) ?? [];
+  }
+
+  async function probeAll(taps: Taps, proven: ProvenPaths): Promise<void> {
+    const wanted = wantedNetworks();
     for (const [name, network] of networks) {
       if (wanted.some((one) => one.name === name)) continue;
       network.close();
@@ -141,6 +146,10 @@ export function createNetworkProbes(context: PartContext): Part<'networks'> {
     methods,
     warnings: guestPorts.warnings,
     start: loop.start,
+    reloaded: loop.resume,
+    follow() {
+      if (wantedNetworks().length > 0) loop.resume();
+    },
     stop() {
       loop.stop();
       for (const network of networks.values()) network.close();

@@ -45,8 +45,8 @@ interface Path {
   lost: number;
 }
 
-/** These are slightly less than one, two and four regular rounds. */
-const [PASSED_MS, RECEIVED_MS, REPORTED_MS] = [4_000, 9_000, 19_000];
+/** These are less than one, two and four regular rounds. The first two also hold for rounds that `afterPeriod` shortens. */
+const [PASSED_MS, RECEIVED_MS, REPORTED_MS] = [4_000, 8_000, 19_000];
 /** Spanning tree may block a switch port for 30 s after its carrier has returned. */
 const SETTLING_MS: Millis = 45_000;
 const LOST_ROUNDS = 2;

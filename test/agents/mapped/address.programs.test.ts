@@ -2,8 +2,8 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { parseInterfaces } from '#src/base/interfaces.ts';
 import { agents } from '#src/agents/registry.ts';
+import { parseInterfaces } from '#src/base/interfaces.ts';
 import type { Operation } from '#src/config/agent.ts';
 import { type Fixture, makeFixture } from '#test/agents/fixture.ts';
 import { until } from '#test/host/until.ts';

@@ -65,7 +65,10 @@ function host(attributes: Record<string, string>, initial: Partial<typeof HEALTH
       },
     ],
     sh: [() => world.dd],
-    ip: [(_, line) => (line.includes('route') ? world.route : line.includes('address') ? listed() : world.neighbor)],
+    ip: [
+      (_, line) =>
+        line.includes('route') ? world.route : line.includes('address') ? listed() : world.neighbor,
+    ],
   });
   const { clock, files, commands } = operation.ports;
   const ports: typeof operation.ports = {

@@ -18,17 +18,18 @@ test('a ping reply applies only to the outage in which it arrived', async () => 
     self: 1,
     config: () => config,
     isMissed: () => !isHeard,
+    areAllUp: () => isHeard,
     commands,
     clock,
   });
-  hosts.start();
+  hosts.start?.();
   await timeline.run(1_000, () => {});
   expect([...hosts.answering().keys()]).toEqual([2]);
   isHeard = true;
   await timeline.run(10_000, () => {});
   [isHeard, code] = [false, 1];
   expect(hosts.answering().size).toBe(0);
-  hosts.stop();
+  hosts.stop?.();
 });
 
 test('an address that the fence device shares with its host is not pinged', () => {

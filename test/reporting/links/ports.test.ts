@@ -56,6 +56,8 @@ describe('the periodic probe', () => {
     async function run(seconds: number): Promise<void> {
       for (let second = 0; second < seconds; second++) {
         await Promise.resolve();
+        // The core notifies the reporter while a heartbeat is rejected or reports a blocked port.
+        if (state.rejects || sent.get(1)?.blocked) for (const { watch } of nodes) watch.follow();
         clock.advance(1_000);
       }
     }
@@ -107,6 +109,7 @@ describe('the periodic probe', () => {
 
   test('both nodes report rejected heartbeats on a link that is up', async () => {
     const { state, run, warnings } = pair();
+    await run(21);
     state.rejects = true;
     await run(20);
     const text = expect.stringMatching(

@@ -11,7 +11,7 @@ const PORT = { name: 'br0', mac: PEER, isSettling: false, proven: [] };
 const probe = (round: number) => encodeProbe(PEER, OWN, { node: 2, round, acknowledges: true }, 'peer');
 
 /** The bridge never returns the port's own probes. */
-async function setUp(isExternal = true) {
+async function setUp(isExternal = true, roundMs = 5_000) {
   let round = 0;
   let queue: readonly Uint8Array[] = [];
   const files = { read: async () => Buffer.from('br0 1\nbr0 2\n'), writeDurably: async () => {} };
@@ -28,7 +28,7 @@ async function setUp(isExternal = true) {
       guestPorts: () => [],
       close() {},
     },
-    clock: { now: () => round * 5_000 },
+    clock: { now: () => round * roundMs },
     proven: await loadProvenPaths(files as unknown as Files, 'networks'),
     nodeName: String,
   });
@@ -47,6 +47,18 @@ test.each([
   for (const round of rounds) exchange(round, probe(1));
   expect(prober.peers()).toMatchObject([{ isBroken }]);
 });
+
+test.each([5_000, 4_499])(
+  'with rounds of %i ms, a peer is out of reach after two lost probes',
+  async (ms) => {
+    const { prober, exchange } = await setUp(true, ms);
+    exchange(1, probe(1));
+    exchange(2);
+    expect(prober.report().reaches).toBe('node');
+    exchange(3);
+    expect(prober.report().reaches).toBeUndefined();
+  },
+);
 
 test('a firewall that only isolates the guests is no fault when the peer stops', async () => {
   const { prober, exchange } = await setUp();

@@ -1,11 +1,11 @@
 /** Chooses the minor, port and addresses of a new DRBD resource, and formats its file. */
 
 import { privateLink } from '#src/admin/setup/private-link.ts';
+import { LIST_ADDRESSES } from '#src/base/interfaces.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { type DrbdVersion, TRAITS } from '#src/drbd/versions.ts';
 import { suggestedTimeout } from '#src/preflight/drbd/fencing-check.ts';
-import { LIST_ADDRESSES } from '#src/base/interfaces.ts';
 import { LIST_ROUTES, parseLinkUses } from '#src/preflight/link-use.ts';
 import { fail, type Node } from '../node.ts';
 import { settled } from '../plan.ts';
