@@ -274,7 +274,8 @@ describe('every file of src', () => {
 
   // This finds the usual forms by the variable's name. It cannot prove that no code depends on a message.
   it("does not match the daemon's own messages", () => {
-    const message = '(?:why|reasons?|message|summary|cause|lastError|problems?|evidence|stoppedFor)';
+    const message =
+      '(?:why|reasons?|message|summary|cause|lastError|problems?|evidence|stoppedFor|statement|fix|hint)';
     const matching = anyOf(
       new RegExp(
         `\\b${message}\\??\\.(?:includes|startsWith|endsWith|replace(?:All)?|split|match(?:All)?|indexOf)\\(`,
@@ -289,13 +290,15 @@ describe('every file of src', () => {
       'drbd/',
       'fencing/',
       'membership/',
-      'reporting/guests/',
-      'reporting/migrations/',
+      'preflight/',
+      'reporting/',
       'resources/',
-      'views/derived/',
+      'views/',
     ];
+    // The first file explains libvirt's errors. The second folds stored events, which have their details only as text.
+    const exempt = ['preflight/guests/trial-errors.ts', 'views/history.ts'];
     const found = broken(({ path, text }) =>
-      isBelow(path, daemon) ? (withoutComments(text).match(matching) ?? []) : [],
+      isBelow(path, daemon) && !isBelow(path, exempt) ? (withoutComments(text).match(matching) ?? []) : [],
     );
     expect(found.toSorted()).toEqual([
       // The output of IPaddr2 and libvirt.
@@ -307,9 +310,19 @@ describe('every file of src', () => {
       'src/conditions/format.ts: message.split(',
       // The output of a fence agent.
       'src/fencing/agents/check-agents.ts: .test(reason)',
+      // The errors of ssh.
+      'src/preflight/guests/connection.ts: .test(why)',
+      'src/preflight/guests/connection.ts: why.includes(',
+      // The identity of a disk has a frozen format.
+      "src/preflight/guests/disk-check.ts: !== 'read only'",
+      // An alert can be sent by another node, so it names the node that a wait calls "this node".
+      'src/reporting/alerts/problems.ts: statement.includes(',
       // The errors of libvirt and of the XML parser.
       'src/reporting/guests/edit-rules.ts: message.matchAll(',
       'src/reporting/guests/edit-rules.ts: message.replace(',
+      'src/reporting/trials/fits-here.ts: message.replace(',
+      'src/reporting/trials/network-disks.ts: .test(cause)',
+      'src/reporting/trials/trial-start.ts: cause.match(',
       // This tests for a resource ID, so that the message does not name the resource twice.
       'src/resources/node/subtree-recovery.ts: why.startsWith(',
       // An errno code.

@@ -27,26 +27,21 @@ export type Symptom = { readonly effect?: string } & (
   | { readonly kind: 'fence-device'; readonly of: string }
 );
 
+/** The area of each code. */
 export const FINDINGS = {
-  'backup.unsafe-retention': [
-    'guests',
-    'No longer reported. `picket check` warns about such a command in cluster.xml.',
-  ],
-  'clock.not-synchronized': ['clocks', 'The clock of a host is not synchronized.'],
-  'config.unreadable': ['cluster.xml', 'cluster.xml is missing or cannot be read.'],
-  'daemon.crashed': ['daemon', 'systemd has restarted picketd after an error.'],
-  'daemon.unreachable': ['daemon', 'picketd is not running on this host, or does not respond.'],
-  'disk.slow': ['disk', 'A write to the state directory took more than a second.'],
-  'drbd.resyncing': ['storage', 'A DRBD resource is being resynchronized.'],
-  'fence.untested': ['fencing', 'The fencing of a node has never been tested.'],
-  'guest.check-failed': ['guests', 'A guest, or its host, fails a check of `picket doctor GUEST`.'],
-  'host.probe-missing': [
-    'services',
-    'The program that detects duplicate service addresses is not installed.',
-  ],
-  'link.late': ['links', 'Heartbeats arrive too late for the configured deadtime.'],
-  'service.disabled': ['services', 'A service has been disabled for more than a day.'],
-} as const satisfies Record<string, readonly [Area, meaning: string]>;
+  'backup.unsafe-retention': 'guests',
+  'clock.not-synchronized': 'clocks',
+  'config.unreadable': 'cluster.xml',
+  'daemon.crashed': 'daemon',
+  'daemon.unreachable': 'daemon',
+  'disk.slow': 'disk',
+  'drbd.resyncing': 'storage',
+  'fence.untested': 'fencing',
+  'guest.check-failed': 'guests',
+  'host.probe-missing': 'services',
+  'link.late': 'links',
+  'service.disabled': 'services',
+} as const satisfies Record<string, Area>;
 
 /** The code determines the area and the severity. Only the code of a condition is an error by default. */
 export function finding(
@@ -56,7 +51,7 @@ export function finding(
   steps: readonly Step[],
   more: Partial<Finding> = {},
 ): Finding {
-  const { area, severity } = isCode(code) ? classify(code) : { area: FINDINGS[code][0], severity: 'warning' };
+  const { area, severity } = isCode(code) ? classify(code) : { area: FINDINGS[code], severity: 'warning' };
   const nodes = node === undefined ? [] : [node];
   return {
     code,

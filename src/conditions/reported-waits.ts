@@ -2,7 +2,7 @@
 import { type Advice, advise, joined } from './advise.ts';
 import { by } from './format.ts';
 import { picket, startDaemon } from './picket.ts';
-import { APPLY_CHANGE, toRun } from './remedies.ts';
+import { APPLY_CHANGE, freeSpaceAdvice, toRun } from './remedies.ts';
 import { cancelReturns, correctFile, takeOver } from './reported-remedies.ts';
 import { run } from './step.ts';
 import type { Definition, Ending, Named } from './types.ts';
@@ -415,6 +415,50 @@ export const REPORTED_WAITS = {
   'legacy.wait': {
     area: 'daemon',
     render: ({ cause }: Named<'cause'>) => ({ summary: cause, ends: [] }),
+  },
+  'view.agreeing': {
+    severity: 'info',
+    area: 'daemon',
+    render: (_: object) => ({
+      summary: 'the nodes are agreeing on a new view',
+      ends: ['all running nodes have stored the view'],
+    }),
+  },
+  'view.write-failed': {
+    area: 'disk',
+    title: ({ node }) => `${node} cannot store the new view`,
+    impact: ({ node }) => `${node} cannot join a view, so no service can start there`,
+    render: ({ node }: Named<'node' | 'cause'>) => ({ ends: [manual(freeSpaceAdvice(node))] }),
+  },
+  'migration.running': {
+    severity: 'info',
+    area: 'services',
+    render({
+      service,
+      from,
+      to,
+      progress,
+      isCanceled,
+      absent,
+    }: Named<'service' | 'from' | 'to' | 'progress'> & { isCanceled: boolean; absent?: string | undefined }) {
+      // A migration can be canceled or stopped only by both nodes.
+      if (absent !== undefined)
+        return {
+          summary: `the migration of ${service} from ${from} to ${to} is interrupted${progress === '' ? '' : `: ${progress}`}`,
+          ends: [`${absent} rejoins or is fenced`],
+        };
+      if (isCanceled)
+        return {
+          summary: `the migration of ${service} from ${from} to ${to} is being canceled`,
+          ends: [`both nodes have reported where the guest runs${progress === '' ? '' : ` (${progress})`}`],
+        };
+      return {
+        summary: `${service} is migrating from ${from} to ${to}${progress === '' ? '' : `: ${progress}`}`,
+        ends: [
+          advise`the guest runs on ${to}, or stays on ${from} if the migration fails. ${picket('migrate', '--cancel', service)} keeps it running on ${from}, and ${picket('stop', service)} stops it`,
+        ],
+      };
+    },
   },
 } as const satisfies Record<string, Definition>;
 

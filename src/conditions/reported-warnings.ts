@@ -381,6 +381,13 @@ export const REPORTED_WARNINGS = {
     title: ({ node }) => `${node} is overheating`,
     render: sensorFault("check the room's cooling, and the server's airflow and fans"),
   },
+  'ledger.record-invalid': {
+    area: 'disk',
+    render: ({ key, field, repair }: Named<'key' | 'field' | 'repair'>) => ({
+      summary: `the ledger record ${key} is invalid${field === '' ? '' : ` (field ${field})`}`,
+      remedies: [advise`if a newer version of Picket wrote it, upgrade all nodes. Otherwise ${repair}`],
+    }),
+  },
 } as const satisfies Record<string, Definition>;
 
 function cannotJoin({

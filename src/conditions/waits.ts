@@ -3,14 +3,7 @@ import { type Advice, advise, joined } from './advise.ts';
 import type { Facts } from './fault.ts';
 import { by, firstOf, listed, times } from './format.ts';
 import { confirmDown, picket, startDaemon } from './picket.ts';
-import {
-  freeSpaceAdvice,
-  REPLACE_WITNESS,
-  resetHung,
-  restorePower,
-  START_WITNESS,
-  toRun,
-} from './remedies.ts';
+import { REPLACE_WITNESS, resetHung, restorePower, START_WITNESS, toRun } from './remedies.ts';
 import type { Definition, Ending, Named, Wording } from './types.ts';
 
 export type Nodes = { readonly nodes: readonly string[] };
@@ -47,14 +40,6 @@ const joinOrChoice = ({
 });
 
 export const WAITS = {
-  'view.agreeing': {
-    severity: 'info',
-    area: 'daemon',
-    render: (_: object) => ({
-      summary: 'the nodes are agreeing on a new view',
-      ends: ['all running nodes have stored the view'],
-    }),
-  },
   'leave.draining': {
     severity: 'info',
     area: 'daemon',
@@ -167,12 +152,6 @@ export const WAITS = {
       ],
     }),
   },
-  'view.write-failed': {
-    area: 'disk',
-    title: ({ node }) => `${node} cannot store the new view`,
-    impact: ({ node }) => `${node} cannot join a view, so no service can start there`,
-    render: ({ node }: Named<'node' | 'cause'>) => ({ ends: [manual(freeSpaceAdvice(node))] }),
-  },
   'drbd.suspended': {
     area: 'storage',
     render: (
@@ -254,36 +233,6 @@ export const WAITS = {
       summary: `${command} was forwarded to the coordinator`,
       ends: ['the coordinator responds. For details, run picket status on the coordinator'],
     }),
-  },
-  'migration.running': {
-    severity: 'info',
-    area: 'services',
-    render({
-      service,
-      from,
-      to,
-      progress,
-      isCanceled,
-      absent,
-    }: Named<'service' | 'from' | 'to' | 'progress'> & { isCanceled: boolean; absent?: string | undefined }) {
-      // A migration can be canceled or stopped only by both nodes.
-      if (absent !== undefined)
-        return {
-          summary: `the migration of ${service} from ${from} to ${to} is interrupted${progress === '' ? '' : `: ${progress}`}`,
-          ends: [`${absent} rejoins or is fenced`],
-        };
-      if (isCanceled)
-        return {
-          summary: `the migration of ${service} from ${from} to ${to} is being canceled`,
-          ends: [`both nodes have reported where the guest runs${progress === '' ? '' : ` (${progress})`}`],
-        };
-      return {
-        summary: `${service} is migrating from ${from} to ${to}${progress === '' ? '' : `: ${progress}`}`,
-        ends: [
-          advise`the guest runs on ${to}, or stays on ${from} if the migration fails. ${picket('migrate', '--cancel', service)} keeps it running on ${from}, and ${picket('stop', service)} stops it`,
-        ],
-      };
-    },
   },
   'migration.no-target': {
     severity: 'info',

@@ -279,13 +279,6 @@ export const WARNINGS = {
     area: 'disk',
     render: causeOnly,
   },
-  'ledger.record-invalid': {
-    area: 'disk',
-    render: ({ key, field, repair }: Named<'key' | 'field' | 'repair'>) => ({
-      summary: `the ledger record ${key} is invalid${field === '' ? '' : ` (field ${field})`}`,
-      remedies: [advise`if a newer version of Picket wrote it, upgrade all nodes. Otherwise ${repair}`],
-    }),
-  },
   'ledger.write-failed': {
     area: 'disk',
     title: ({ node }) => `${node} cannot write the cluster state to disk`,

@@ -15,7 +15,7 @@ import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { checkAgents } from '#src/fencing/agents/check-agents.ts';
 import { hostObjections } from '#src/resources/node/host-objections.ts';
 import { createResourceRunner } from '#src/resources/node/resource-runner.ts';
-import { evaluate, type HostFinding, preventsStart } from './evaluate.ts';
+import { evaluate, type HostFinding } from './evaluate.ts';
 import type { HostQuestions } from './questions.ts';
 import type { Requirement } from './requirements.ts';
 
@@ -107,34 +107,30 @@ async function checkRequirements(
   problems: Problems,
 ): Promise<void> {
   const all = await evaluate(ports, questions.wanted);
-  const unfinished = all.flatMap(({ check, timedOut }) => (timedOut ? check.code : []));
+  const unfinished = all.flatMap(({ code, unknown }) => (unknown ? code : []));
   for (const finding of withoutRepeats(all)) {
-    const { wanted, severity = 'warning', message, code, steps, check, timedOut } = finding;
+    const { wanted, code, detail, severity, text, fix, suggestion, steps = [], unknown, stops } = finding;
     const isStorage = STORAGE.some((kind) => wanted.kind === kind || wanted.resource?.startsWith(`${kind}:`));
     // An agent may create a missing directory, and a guest may start without its definition file.
     const isOptional =
       wanted.mayBeProvided === true || (['file', 'directory'].includes(wanted.kind) && !wanted.requiredBy);
-    const isFatal = preventsStart(finding) && (EXECUTED.includes(wanted.kind) || !isOptional);
-    problems[severity](wanted.place, `${wanted.by}: ${message}`, hintOf(finding), {
+    const isFatal = stops === 'start' && (EXECUTED.includes(wanted.kind) || !isOptional);
+    problems[severity](wanted.place, `${wanted.by}: ${text}`, suggestion ?? fix, {
       area: isStorage ? 'storage' : 'cluster.xml',
-      check: check.code,
-      ...(timedOut && { timedOut, unfinished }),
+      check: code,
+      ...(unknown && { timedOut: true, unfinished }),
       ...(finding.preventsFailover && { preventsFailover: true }),
-      ...(code && { code }),
-      ...(steps && { steps }),
+      ...(detail && { code: detail }),
+      ...(finding.isCommand && { steps }),
       ...(isFatal && wanted.resource !== undefined && { prevents: wanted.resource }),
     });
   }
 }
 
-export function hintOf({ suggestion, fix, hint }: HostFinding): string | undefined {
-  return suggestion ?? fix?.text ?? hint;
-}
-
 /** Keeps one finding per position. OCF agents and the cluster's own requirements are reported once per file. */
 export function withoutRepeats(all: readonly HostFinding[]): readonly HostFinding[] {
-  const groups = Map.groupBy(all, ({ wanted: { kind, service, place }, message }) =>
-    kind === 'agent' || service === undefined ? message : `${message} ${JSON.stringify(place)}`,
+  const groups = Map.groupBy(all, ({ wanted: { kind, service, place }, text }) =>
+    kind === 'agent' || service === undefined ? text : `${text} ${JSON.stringify(place)}`,
   );
   return [...groups.values()].flatMap(([first]) => first ?? []);
 }

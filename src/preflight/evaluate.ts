@@ -1,6 +1,7 @@
 /** The list of host checks, and the evaluator that runs it for `picket check`, doctor, plans and the readiness. */
 import type { Clock, CommandOutcome, Commands } from '#src/base/ports.ts';
 import { mapInSlices } from '#src/base/time-slices.ts';
+import type { Fault } from '#src/conditions/fault.ts';
 import { accountFindings } from './accounts.ts';
 import { ANSWER_WITHIN, type AskPorts } from './ask-host.ts';
 import { drbdFindings } from './drbd/resource-check.ts';
@@ -8,7 +9,7 @@ import { lockspaceFindings } from './lockspaces/lockspace-check.ts';
 import { moduleFindings } from './lockspaces/module-check.ts';
 import { addressFindings, networkFindings } from './networks.ts';
 import { pathFindings } from './path-check.ts';
-import type { HostItem, Requirement, RequirementOf, UnmetRequirement } from './requirements.ts';
+import type { Complaint, HostItem, Requirement, RequirementOf, UnmetRequirement } from './requirements.ts';
 import { requirementsOfUnits } from './unit-requirements.ts';
 import { unitFindings, unitSetupFindings } from './units.ts';
 import { groupFindings, groupLockFindings } from './volume-groups.ts';
@@ -64,16 +65,20 @@ export const HOST_CHECKS: readonly Check[] = [
   check('xen', 'expensive', 'advises', ['not-xen', 'xen-file'], xenFindings),
 ];
 
-export interface HostFinding extends UnmetRequirement {
-  readonly check: Check;
-  /** The check has not passed, but found no fault either. */
-  readonly timedOut?: true;
+/** `code` is that of the check. `unknown` means that it has timed out. */
+export interface HostFinding
+  extends Fault,
+    Pick<UnmetRequirement, 'wanted' | 'suggestion' | 'preventsFailover'> {
+  readonly severity: 'error' | 'warning';
+  /** See ConfigProblem.code. */
+  readonly detail: Complaint['code'];
+  /** `fix` consists entirely of the commands in `steps`. */
+  readonly isCommand: boolean;
 }
 
 const TIMED_OUT = {
   message: `the check is incomplete because a program on this host timed out after ${ANSWER_WITHIN / 1_000} s`,
   hint: 'check again when the host and its disks are less busy',
-  timedOut: true,
 } as const;
 
 /** Runs the checks concurrently. With a clock, they are started in slices. Never rejects. */
@@ -99,16 +104,29 @@ export async function evaluate(
       timedOut ||= outcome.kind === 'timed-out';
       return outcome;
     };
-    const found = (await check.run({ commands: { run } }, own, suggests)).map((one) => {
-      const { requiredBy } = one.wanted;
-      return { ...one, check, ...(requiredBy && { message: `${one.message} (required by ${requiredBy})` }) };
-    });
-    return timedOut ? [...found, { wanted: first, check, ...TIMED_OUT }] : found;
+    const found = (await check.run({ commands: { run } }, own, suggests)).map((one) => ({
+      ...findingOf(check, one),
+      ...(check.blocks && { stops: 'start' as const }),
+    }));
+    return timedOut
+      ? [...found, { ...findingOf(check, { wanted: first, ...TIMED_OUT }), unknown: true }]
+      : found;
   };
   const results = clock === undefined ? checks.map(start) : await mapInSlices(clock, checks, start);
   return (await Promise.all(results)).flat();
 }
 
-export function preventsStart({ check, timedOut }: HostFinding): boolean {
-  return check.blocks && timedOut !== true;
+function findingOf({ code }: Check, { message, hint, fix, steps, ...rest }: UnmetRequirement): HostFinding {
+  const { service, requiredBy } = rest.wanted;
+  return {
+    ...rest,
+    code,
+    detail: rest.code,
+    severity: rest.severity ?? 'warning',
+    service,
+    text: requiredBy ? `${message} (required by ${requiredBy})` : message,
+    fix: fix?.text ?? hint,
+    steps: fix?.steps ?? steps ?? [],
+    isCommand: steps !== undefined,
+  };
 }

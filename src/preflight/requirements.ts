@@ -61,7 +61,7 @@ export type HostItem =
   | { readonly kind: 'guest'; readonly name: string };
 
 /**
- * A problem of the host. The severity defaults to `warning`, because the host can be fixed before the service starts.
+ * What a check returns, and `evaluate` completes to a fault. The severity defaults to `warning`, because the host can be fixed before the service starts.
  */
 export interface Complaint extends Partial<Pick<ConfigProblem, 'severity' | 'hint' | 'code' | 'steps'>> {
   readonly message: string;

@@ -1,19 +1,12 @@
 /** Selects the host checks and the findings that matter to the failover readiness. */
-import { type Advice, advise } from '#src/conditions/advise.ts';
+import type { Fault } from '#src/conditions/fault.ts';
 import type { AskPorts } from './ask-host.ts';
-import { evaluate, HOST_CHECKS, preventsStart } from './evaluate.ts';
+import { evaluate, HOST_CHECKS } from './evaluate.ts';
 import type { Requirement } from './requirements.ts';
 
-export interface Unmet {
-  readonly service: string;
-  /** The code of the check. */
-  readonly check: string;
-  readonly cause: string;
-  readonly fix: Advice;
-}
-
 export interface RequirementsResult {
-  readonly unmet: readonly Unmet[];
+  /** Each fault has the code of its check, and its service. */
+  readonly unmet: readonly Fault[];
   /** A program timed out, so further requirements may be unmet. */
   readonly timedOut: boolean;
 }
@@ -32,11 +25,10 @@ export async function checkRequirements(
   );
   const certain = requirements.filter(({ mayBeProvided }) => mayBeProvided !== true);
   const found = await evaluate(ports, certain, { checks, suggests: false });
-  const unmet = found.filter(preventsStart).map(({ wanted, check, message, fix, hint = '', steps = [] }) => ({
-    service: wanted.service ?? '',
-    check: check.code,
-    cause: message,
-    fix: fix ?? advise`${steps.length > 0 ? 'run on this host: ' : ''}${{ text: hint, steps }}`,
-  }));
-  return { unmet, timedOut: found.some(({ timedOut }) => timedOut) };
+  const unmet = found.flatMap(({ code, severity, stops, service, text, fix = '', steps = [], isCommand }) =>
+    stops
+      ? { code, severity, stops, service, text, fix: isCommand ? `run on this host: ${fix}` : fix, steps }
+      : [],
+  );
+  return { unmet, timedOut: found.some(({ unknown }) => unknown) };
 }

@@ -83,7 +83,7 @@ test.each(HOST_CHECKS)(
     expect(messages(await plan(), code)).toEqual(found);
 
     const causes = async (extra: 'all' | readonly string[]): Promise<readonly string[]> =>
-      (await readiness(extra)).unmet.filter((one) => one.check === code).map(({ cause }) => cause);
+      (await readiness(extra)).unmet.filter((one) => one.code === code).map(({ text }) => text);
     const expected = blocks ? found.map((message) => message.replace(/^.*?": /, '')) : [];
     expect(await causes('all')).toEqual(expected);
     expect(await causes([code])).toEqual(expected);

@@ -56,7 +56,7 @@ async function check(host: PretendedHost, services = BOTH, nodes = 2) {
     wanted.filter(({ kind }) => ['lockspace', 'group', 'unit'].includes(kind)),
   );
   const lines = found.map(
-    ({ severity = 'warning', wanted: { by }, message, hint }) =>
+    ({ severity, wanted: { by }, text: message, fix: hint }) =>
       `${severity}: ${by}: ${message}${hint === undefined ? '' : ` (${hint})`}`,
   );
   return { lines, ran: ports.ran.map(({ file, args }) => [file, ...args].join(' ')) };

@@ -1,7 +1,7 @@
 /** A simulated host that returns the output of the programs that src/preflight runs. */
 import type { Command, CommandOutcome } from '#src/base/ports.ts';
 import type { AskPorts } from '#src/preflight/ask-host.ts';
-import { hintOf, withoutRepeats } from '#src/preflight/check-host.ts';
+import { withoutRepeats } from '#src/preflight/check-host.ts';
 import { evaluate, type HostFinding } from '#src/preflight/evaluate.ts';
 import type { Requirement } from '#src/preflight/requirements.ts';
 
@@ -49,7 +49,10 @@ export async function checkHostRequirements(
   ports: AskPorts,
   wanted: readonly Requirement[],
 ): Promise<readonly HostFinding[]> {
-  return withoutRepeats(await evaluate(ports, wanted)).map((one) => ({ ...one, hint: hintOf(one) }));
+  return withoutRepeats(await evaluate(ports, wanted)).map((one) => ({
+    ...one,
+    fix: one.suggestion ?? one.fix,
+  }));
 }
 
 function answer(host: PretendedHost, { file, args }: Command): string | undefined {

@@ -54,7 +54,7 @@ async function messagesFor(text: string, node = 'n1', host = HOST): Promise<read
   if (config === undefined || fencePlaces === undefined) throw new Error(JSON.stringify(problems));
   const { wanted } = questionsOf({ text, file: 'f', config, fencePlaces }, agents, node);
   const found = await checkHostRequirements(pretend(host), wanted);
-  return found.map(({ wanted: { by, place }, message, hint }) => {
+  return found.map(({ wanted: { by, place }, text: message, fix: hint }) => {
     const marked = text
       .split('\n')
       [place.at.line - 1]?.slice(place.at.column - 1)
@@ -313,7 +313,9 @@ test.each([
   if (config === undefined || fencePlaces === undefined) throw new Error(JSON.stringify(problems));
   const { wanted } = questionsOf({ text, file: 'f', config, fencePlaces }, agents, 'n1');
   const host = pretend({ ...HOST, prints: { 'cat /etc/os-release': release } });
-  expect(await checkHostRequirements(host, wanted)).toMatchObject([{ hint: `on this host, ${hint}` }]);
+  expect(await checkHostRequirements(host, wanted)).toMatchObject([
+    { code: 'path', fix: `on this host, ${hint}` },
+  ]);
 });
 
 test.each([

@@ -25,7 +25,7 @@ function configOf(...trees: readonly object[]): ClusterConfig {
 async function causes(...trees: readonly object[]): Promise<readonly string[]> {
   const paths = requirementsOf(configOf(...trees), 1).filter((one) => 'path' in one);
   const { unmet } = await checkRequirements({ commands: createCommands() }, paths);
-  return unmet.map(({ service, cause }) => `${service} ${cause}`);
+  return unmet.map(({ service, text }) => `${service} ${text}`);
 }
 
 test('a missing program is reported for each service that needs it', async () => {
@@ -77,7 +77,7 @@ async function causesOn(
     return { kind: 'exited', code: 0, stdout, stderr: '' };
   };
   const wanted = requirementsOf(configOf(...trees), 1).filter(({ kind }) => kind !== 'agent');
-  return (await checkRequirements({ commands: { run } }, wanted)).unmet.map(({ cause }) => cause);
+  return (await checkRequirements({ commands: { run } }, wanted)).unmet.map(({ text }) => text);
 }
 
 const exec = (path: string, ignore = 'no'): string =>
@@ -145,7 +145,7 @@ test.each([
     { commands: { run } },
     requirementsOf(configOf(resource('ip', attributes)), 1),
   );
-  expect(unmet.map(({ cause }) => cause)).toEqual(expected);
+  expect(unmet.map(({ text }) => text)).toEqual(expected);
 });
 
 test('the network of an address is not reported if the routes are unknown', async () => {
@@ -157,7 +157,7 @@ test('a missing volume group is reported, unless a service may attach its disks'
   const config = configOf(volume('here'), volume('gone'), resource('script', {}, volume('attached')));
   const groups = requirementsOf(config, 1).filter(({ kind }) => kind === 'group');
   const { unmet } = await checkRequirements(pretend({ paths: {}, groups: ['here'] }), groups);
-  expect(unmet).toMatchObject([{ service: 'service:1', cause: 'volume group gone does not exist' }]);
+  expect(unmet).toMatchObject([{ service: 'service:1', code: 'volume-group', stops: 'start' }]);
   expect((await checkRequirements(pretend({ paths: {}, hangs: ['vgs'] }), groups)).unmet).toEqual([]);
 });
 
@@ -188,7 +188,7 @@ test.each([
   const run: Commands['run'] = async (command) =>
     command.file === 'getent' ? { kind: 'exited', code, stdout, stderr: '' } : host.commands.run(command);
   const { unmet } = await checkRequirements({ commands: { run } }, requirementsOf(configOf(UNIT), 1));
-  expect(unmet.map(({ cause }) => cause)).toEqual(
+  expect(unmet.map(({ text }) => text)).toEqual(
     missing.map((account) => `${account} does not exist (required by x.service)`),
   );
 });

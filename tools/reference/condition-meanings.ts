@@ -1,4 +1,5 @@
 /** The meaning of each warning, wait and state, for docs/conditions.md. The compiler requires one for every code. */
+import type { FINDINGS } from '#src/conditions/findings.ts';
 import type { Code } from '#src/conditions/catalog.ts';
 import type { StateCode } from '#src/conditions/states.ts';
 
@@ -220,4 +221,19 @@ export const MEANINGS: Readonly<Record<Code | StateCode, string>> = {
   'witness.unreachable': 'The witness does not respond.',
   'witness.vote-pending': 'The node needs the vote of the witness.',
   'witness.waived': 'An operator has made a node continue without the witness, so its peer must stay disconnected from power.',
+};
+
+export const FINDING_MEANINGS: Readonly<Record<keyof typeof FINDINGS, string>> = {
+  'backup.unsafe-retention': 'No longer reported. `picket check` warns about such a command in cluster.xml.',
+  'clock.not-synchronized': 'The clock of a host is not synchronized.',
+  'config.unreadable': 'cluster.xml is missing or cannot be read.',
+  'daemon.crashed': 'systemd has restarted picketd after an error.',
+  'daemon.unreachable': 'picketd is not running on this host, or does not respond.',
+  'disk.slow': 'A write to the state directory took more than a second.',
+  'drbd.resyncing': 'A DRBD resource is being resynchronized.',
+  'fence.untested': 'The fencing of a node has never been tested.',
+  'guest.check-failed': 'A guest, or its host, fails a check of `picket doctor GUEST`.',
+  'host.probe-missing': 'The program that detects duplicate service addresses is not installed.',
+  'link.late': 'Heartbeats arrive too late for the configured deadtime.',
+  'service.disabled': 'A service has been disabled for more than a day.',
 };

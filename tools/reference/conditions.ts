@@ -1,9 +1,8 @@
 /** The tables of docs/conditions.md. */
-import { FINDINGS } from '#src/conditions/findings.ts';
 import { STATES } from '#src/conditions/states.ts';
 import type { Definition } from '#src/conditions/types.ts';
 import { ALL_WAITS, ALL_WARNINGS } from '#src/conditions/full-catalog.ts';
-import { MEANINGS } from './condition-meanings.ts';
+import { FINDING_MEANINGS, MEANINGS } from './condition-meanings.ts';
 import { table } from './markdown.ts';
 
 export const warningTable = (): string => tableOf(ALL_WARNINGS);
@@ -11,7 +10,7 @@ export const waitTable = (): string => tableOf(ALL_WAITS);
 export const stateTable = (): string =>
   tableOf(Object.fromEntries(Object.entries(STATES).map(([code, [severity, area]]) => [code, { severity, area }])));
 export const findingTable = (): string =>
-  table(['code', 'meaning'], Object.entries(FINDINGS).map(([code, [, meaning]]) => [`\`${code}\``, meaning]));
+  table(['code', 'meaning'], Object.entries(FINDING_MEANINGS).map(([code, meaning]) => [`\`${code}\``, meaning]));
 
 function tableOf(definitions: Readonly<Record<string, Omit<Definition, 'render'>>>): string {
   const rows = Object.entries(definitions)

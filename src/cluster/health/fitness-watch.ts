@@ -14,11 +14,12 @@ import {
 } from '#src/cluster/ledger/fitness-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
+import type { Fault } from '#src/conditions/fault.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { ExtraChecks, RequirementsResult, Unmet } from '#src/preflight/service-fitness.ts';
+import type { ExtraChecks, RequirementsResult } from '#src/preflight/service-fitness.ts';
 import { awaitsRetryOn } from '#src/resources/rules/failed-starts.ts';
 
 export interface FitnessWatchDeps
@@ -59,8 +60,8 @@ export function createFitnessWatch(deps: FitnessWatchDeps) {
   let standby: readonly UnfitGuest[] = [];
   /** The number of consecutive checks without an answer. */
   let unanswered = 0;
-  let seen: readonly Unmet[] | undefined;
-  let confirmed: readonly Unmet[] | undefined;
+  let seen: readonly Fault[] | undefined;
+  let confirmed: readonly Fault[] | undefined;
   let record: FitnessRecord | undefined;
   let interval = INTERVAL_MS;
   /** The number of consecutive checks that have timed out. */
@@ -80,13 +81,13 @@ export function createFitnessWatch(deps: FitnessWatchDeps) {
   function ofServices(
     unmet = confirmed ?? [],
   ): readonly (readonly [service: string, finding: FitnessFinding])[] {
-    return unmet.map(({ service, cause, fix }) => [
+    return unmet.map(({ service = '', text, fix = '', steps = [] }) => [
       service,
-      named({ prevents: 'start', cause, fix: fix.text, steps: fix.steps }),
+      named({ prevents: 'start', cause: text, fix, steps }),
     ]);
   }
 
-  function recordOf(config: ClusterConfig, unmet: readonly Unmet[], isOff: boolean): FitnessRecord {
+  function recordOf(config: ClusterConfig, unmet: readonly Fault[], isOff: boolean): FitnessRecord {
     const kept = guestsOf(config);
     const ofGuests = [...standby, ...storage.values()].flatMap(({ guest, findings }) => {
       const service = kept.get(guest)?.service;
@@ -120,7 +121,7 @@ export function createFitnessWatch(deps: FitnessWatchDeps) {
     timer();
     const mine = ++run;
     // An expensive check is repeated while it has a finding, so that the repair is detected too.
-    const failing = [...(confirmed ?? []), ...(seen ?? [])].map((one) => one.check);
+    const failing = [...(confirmed ?? []), ...(seen ?? [])].map((one) => one.code);
     const result = await deps.check(isRequested ? 'all' : failing);
     if (run !== mine) return;
     if (result === undefined) return retry();
@@ -208,8 +209,8 @@ export function createFitnessWatch(deps: FitnessWatchDeps) {
   };
 }
 
-function withoutDuplicates(all: readonly Unmet[]): readonly Unmet[] {
-  return [...new Map(all.map((one) => [`${one.service} ${one.cause}`, one])).values()];
+function withoutDuplicates(all: readonly Fault[]): readonly Fault[] {
+  return [...new Map(all.map((one) => [`${one.service} ${one.text}`, one])).values()];
 }
 
 /** Merges equal findings, so that one missing bridge does not cause thirty warnings. */

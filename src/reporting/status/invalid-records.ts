@@ -1,6 +1,6 @@
 /** Reports the ledger records that are invalid. */
 import { handlingOf } from '#src/cluster/ledger/invalid-records.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Ledger } from '#src/membership/types.ts';
 

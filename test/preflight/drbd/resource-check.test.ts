@@ -60,7 +60,7 @@ async function check(host: PretendedHost, guests = GUESTS, layers = (drbd: strin
     wanted.filter(({ kind }) => kind === 'drbd'),
   );
   const lines = found.map(
-    ({ severity = 'warning', wanted: { by }, message, hint }) => `${severity}: ${by}: ${message} (${hint})`,
+    ({ severity, wanted: { by }, text: message, fix: hint }) => `${severity}: ${by}: ${message} (${hint})`,
   );
   return { lines, ran: ports.ran.map((command) => command.file) };
 }
