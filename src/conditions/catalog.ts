@@ -4,7 +4,7 @@
  */
 import type { Millis } from '#src/base/ports.ts';
 import { advise, alternatives, capitalized, joined } from './advise.ts';
-import type { Facts } from './fault.ts';
+import type { Facts, Fault } from './fault.ts';
 import type { REPORTED_WAITS } from './reported-waits.ts';
 import type { REPORTED_WARNINGS } from './reported-warnings.ts';
 import type { StateCode } from './states.ts';
@@ -89,6 +89,18 @@ export function rendered(
 /** Compares codes so that the compiler detects a misspelled one. */
 export function hasCode({ code }: Pick<Condition, 'code'>, ...codes: readonly (Code | StateCode)[]): boolean {
   return codes.some((one) => one === code);
+}
+
+/** Faults with the same identity are the same problem, even if their texts differ. */
+export function identityOf({
+  code,
+  node,
+  service,
+  resource,
+  link,
+  device,
+}: Facts & Pick<Fault, 'code'>): string {
+  return [code, node, service, resource, link, device].join('\n');
 }
 
 export function textFields(conditions: readonly Condition[]): TextFields {

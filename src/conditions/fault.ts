@@ -51,24 +51,3 @@ export interface Fault extends Facts {
   /** The check gave no result, so it has neither passed nor failed. */
   readonly unknown?: boolean;
 }
-
-/** Creates an error whose code is not in the catalog of conditions. `condition` creates the others. */
-export function fault<const More extends object>(
-  code: string,
-  text: string,
-  more: More & Partial<Fault>,
-): Fault & More {
-  return { code, severity: 'error', text, ...more };
-}
-
-/** Faults with the same identity are the same problem, even if their texts differ. */
-export function identityOf({
-  code,
-  node,
-  service,
-  resource,
-  link,
-  device,
-}: Facts & Pick<Fault, 'code'>): string {
-  return [code, node, service, resource, link, device].join('\n');
-}

@@ -6,8 +6,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type GuardDeps, unguarded } from '#src/cluster/base/guard.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import { OWN_WARNINGS, type StoredWarning, warningsOf } from '#src/cluster/ledger/warning-records.ts';
-import { hasCode } from '#src/conditions/catalog.ts';
-import { identityOf } from '#src/conditions/fault.ts';
+import { hasCode, identityOf } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 
 type Warnings = readonly StoredWarning[];

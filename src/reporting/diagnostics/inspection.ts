@@ -1,7 +1,6 @@
 /** One periodic inspection of the host: its schedule, its latest facts, and the conditions that follow from them. */
 import { type Clock, type Millis, waitAtMost } from '#src/base/ports.ts';
-import { hasCode } from '#src/conditions/catalog.ts';
-import { identityOf } from '#src/conditions/fault.ts';
+import { hasCode, identityOf } from '#src/conditions/catalog.ts';
 import type { Finding } from '#src/conditions/findings.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Memo } from '../part.ts';

@@ -2,7 +2,7 @@
 
 import type { DegradedStatus, StatusDocument } from '#src/api/types/status.ts';
 import { unknownReadiness } from '#src/cluster/reporter/summary.ts';
-import { identityOf } from '#src/conditions/fault.ts';
+import { identityOf } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { migratableAmong } from '#src/resources/migratable.ts';
