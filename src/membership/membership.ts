@@ -133,8 +133,7 @@ export class Membership {
       refused: (peer, link) => this.#refused(peer, link),
       turned: () => {
         this.#stallCheck.turned();
-        // `consider` is not called periodically while a proposal waits for replies.
-        this.#moveSessions();
+        this.consider();
       },
       sent: (sequence, at) => this.#detector.sent(sequence, at),
       heard: (heartbeat, link, at) => this.#heard(heartbeat, link, at) === 'accepted',
@@ -264,7 +263,6 @@ export class Membership {
     this.#proposing.begin();
     await this.#sessions.listen();
     await this.#heartbeats.start();
-    this.consider();
   }
 
   /** Call this after probing the services. The node can then report them, so it may propose and accept views. */

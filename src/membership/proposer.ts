@@ -1,8 +1,6 @@
-/**
- * Periodically checks whether this node should propose a view, and proposes it. The rules are in proposal-policy.ts.
- */
+/** Checks whether this node should propose a view, and proposes it. The rules are in proposal-policy.ts. */
 import { backoff } from '#src/base/backoff.ts';
-import { afterPeriod, type Cancel, type Clock, type Log, type Millis, type Random } from '#src/base/ports.ts';
+import type { Cancel, Clock, Log, Millis, Random } from '#src/base/ports.ts';
 import type { Admission, AdmissionDeps } from './admission.ts';
 import type { Detector } from './detector.ts';
 import { includesMember, sameIncarnation, sameMembers } from './epoch.ts';
@@ -56,6 +54,7 @@ export interface ProposerDeps extends Pick<AdmissionDeps, 'self' | 'agreement' |
 export interface Proposer {
   /** Call this when the daemon starts listening. */
   begin(): void;
+  /** Call this after each change, and once per keepalive, because waits and missing sessions also time out. */
   consider(): void;
   /** Returns the reason if this node currently rejects that proposer. */
   objection(proposer: Member): string | undefined;
@@ -264,8 +263,6 @@ export function createProposer(deps: ProposerDeps): Proposer {
     if (until !== undefined) decision = { kind: 'later', at: until };
     if (decision.kind === 'propose') return void propose(decision);
     if (decision.kind === 'later') timer = clock.after(Math.max(decision.at - now, 1), deps.recheck);
-    // Waits and missing sessions also time out, and checking once per keepalive is cheap.
-    else timer = afterPeriod(clock, config.keepalive, deps.recheck);
   }
 
   return {
