@@ -161,7 +161,8 @@ export function createLinkWatch(deps: NodeContext, suspect: () => void): LinkWat
     // Sessions leave a silent link sooner if it is known to have no carrier.
     if (checksLeft === 0) void deps.ports.network.refresh();
     checksLeft = LAST_CHECKS;
-    task.resume();
+    // The heartbeats on the other links may be about to arrive.
+    task.wake(config().heartbeat.keepalive);
   }
 
   /** Whether another link to the sender is silent, or this link has a fault at either end. */
