@@ -1,4 +1,5 @@
 /** `picket doctor` never reports an error while the status of any member is OK. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { ControlError } from '#src/api/client-error.ts';
@@ -11,11 +12,12 @@ import { type Code, condition } from '#src/conditions/catalog.ts';
 import { ALL_WAITS, ALL_WARNINGS, classify } from '#src/conditions/full-catalog.ts';
 import type { HostFaultCode } from '#src/conditions/host-faults.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { KeyProblem } from '#src/config/key-file.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import { check } from '#src/views/status/check.ts';
 import { asked, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
-import { clusterConfig } from '#test/simulator/cluster-config.ts';
+import { type ClusterPlan, clusterConfig } from '#test/simulator/cluster-config.ts';
 import { createWorldFrom } from '#test/simulator/world.ts';
 
 const MINUTE = 60_000;
@@ -74,30 +76,42 @@ const FAULTS: Record<HostFaultCode, Fault & { readonly staysReady?: true; readon
   'volume.size-differs': { host: { volumes: [{ ...VOLUME, size: 2 ** 30 }] } },
 };
 
-async function startPair() {
+/** DRBD's commands are probed only if a service uses DRBD. This one never starts. */
+const DB = {
+  name: 'db',
+  autostart: false,
+  resources: [{ ...RESOURCE_DEFAULTS, type: 'drbd', name: 'r0', id: 'drbd:r0' }],
+};
+
+async function startPair(...services: ClusterPlan['services']) {
   let fault: Fault = {};
   let inspections = 0;
   /** The host checks in progress, with the time of their end. */
   const slow = new Map<() => void, number>();
   const on = (node: number): Fault => (node === 2 ? fault : {});
-  const world = createWorldFrom(clusterConfig({ nodes: 2, services: [{ name: 'web' }] }), 1, undefined, {
-    hostCheckOf:
-      (node) =>
-      async (_what, _before, within = 15_000) => {
-        const { problems = [], checkMs } = on(node);
-        if (checkMs !== undefined)
-          await new Promise<void>((done) => slow.set(done, world.now + Math.min(checkMs, within)));
-        return problems;
-      },
-    inspectedOf: (node) => ({
-      async inspectHost() {
-        inspections += 1;
-        return { silent: [], volumes: [VOLUME], backingDisks: [BACKING], ...on(node).host };
-      },
-      rereadKeys: async () => on(node).key as KeyProblem,
-      drbd: { query: async () => on(node).drbd ?? [R0] } as Drbd,
-    }),
-  });
+  const world = createWorldFrom(
+    clusterConfig({ nodes: 2, services: [{ name: 'web' }, ...services] }),
+    1,
+    undefined,
+    {
+      hostCheckOf:
+        (node) =>
+        async (_what, _before, within = 15_000) => {
+          const { problems = [], checkMs } = on(node);
+          if (checkMs !== undefined)
+            await new Promise<void>((done) => slow.set(done, world.now + Math.min(checkMs, within)));
+          return problems;
+        },
+      inspectedOf: (node) => ({
+        async inspectHost() {
+          inspections += 1;
+          return { silent: [], volumes: [VOLUME], backingDisks: [BACKING], ...on(node).host };
+        },
+        rereadKeys: async () => on(node).key as KeyProblem,
+        drbd: { query: async () => on(node).drbd ?? [R0] } as Drbd,
+      }),
+    },
+  );
   onTestFinished(() => world.end());
   world.powerOnAll();
   await world.until('everything runs', () => isWhole(world));
@@ -195,13 +209,16 @@ test('a finding clears on a host whose check takes longer than doctor waits', as
 });
 
 test('blocked DRBD commands end "Failover ready" within four minutes', async () => {
-  const pair = await startPair();
+  const pair = await startPair(DB);
   pair.set(FAULTS['check.unavailable']);
   await pair.world.run(4 * MINUTE);
   expect(pair.codes()).toContain('check.unavailable');
   expect(pair.readiness()).toEqual(['unknown', 'unknown']);
   pair.set({});
   await pair.world.run(80_000);
+  expect(pair.codes()).not.toContain('check.unavailable');
+  // The core's warning about the resource lasts until its next complete reading.
+  await pair.world.run(MINUTE);
   expect(pair.verdicts()).toEqual(['OK', 'OK']);
 });
 
