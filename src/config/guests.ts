@@ -21,6 +21,10 @@ export function guestsOf({ services }: Pick<ClusterConfig, 'services'>): Readonl
   return known.getOrInsertComputed(services, findGuests);
 }
 
+export function hasDefinitionFile({ resource: { attributes } }: KeptGuest): boolean {
+  return (attributes['xmlfile'] ?? '') !== '' || (attributes['path'] ?? '') !== '';
+}
+
 export function serviceOfGuest(
   config: Pick<ClusterConfig, 'services'>,
   guest: string,

@@ -30,7 +30,7 @@ const SHORT = 1024 * 1024;
 const KERNEL = /^\/(sys\/fs\/gfs2(\/[^/]+\/(id|withdraw))?|proc\/(uptime|\d+\/schedstat|xen\/capabilities))$/;
 /** The same applies to what identifies a block device. Each start of a guest reads these for all its disks. */
 const BLOCK_DEVICE =
-  /^\/(run\/udev\/data\/b[\d:]+|sys\/dev\/block\/[\d:]+(\/slaves|.*\/(dev|size|partition|wwid|dm\/(uuid|name)|loop\/\w+))?)$/;
+  /^\/(run\/udev\/data\/b[\d:]+|sys\/dev\/block\/[\d:]+(\/slaves|.*\/(dev|size|ro|partition|wwid|dm\/(uuid|name)|loop\/\w+))?)$/;
 /** The result of a call that must fall back to regular file access. */
 const UNUSUAL = Symbol('unusual');
 

@@ -2,7 +2,6 @@
  * What the daemon knows about the guests in the local libvirt. A reading stays current until libvirt changes the guest's
  * files, restarts or stops responding. Whatever starts, stops or moves a guest asks libvirt itself.
  */
-import { createAlarm } from '#src/base/alarm.ts';
 import { sameJson } from '#src/base/json.ts';
 import type { Clock, Files, Millis } from '#src/base/ports.ts';
 import { createGuestFiles } from './guest-files.ts';
@@ -27,6 +26,8 @@ export interface GuestState {
 export interface LibvirtModel {
   /** `qemu` is undefined if no QEMU guest is managed. Xen has no files that show changes, so readings are reused only if `isAlone`. */
   follow(qemu: Virsh | undefined, isAlone: boolean): void;
+  /** Does the periodic work that is due, and returns the delay until the next call. Call it after `follow`, and when all guests have changed. */
+  check(): Promise<Millis | undefined>;
   /** The guest's last reading if it is current, and otherwise a new one. */
   current(virsh: Virsh, guest: string): Promise<Reading>;
   /** Asks libvirt, for a decision or before a change. */
@@ -49,7 +50,7 @@ export interface LibvirtModel {
 }
 
 export interface LibvirtModelPorts {
-  readonly clock: Pick<Clock, 'now' | 'wall' | 'after'>;
+  readonly clock: Pick<Clock, 'now' | 'wall'>;
   readonly files: Pick<Files, 'read' | 'stat' | 'list' | 'watch'>;
 }
 
@@ -61,7 +62,7 @@ interface Known {
 }
 
 /** The interval of the checks for what has no events: snapshot metadata, a reload, and a libvirt that hangs. */
-export const ROUND_MS: Millis = 30_000;
+const ROUND_MS: Millis = 30_000;
 /** The files are checked at this interval while they cannot be watched. */
 const UNWATCHED_MS: Millis = 1_000;
 /** Each reading is repeated at this age. */
@@ -70,6 +71,8 @@ const COMPLETE_MS: Millis = 5 * 60_000;
 const SHARED_MS: Millis = 1_000;
 /** A reading of all guests that has ended this long after a change is assumed to have begun after it. */
 const READING_MS: Millis = 20_000;
+
+export const nextRound = (now: Millis): Millis => (Math.floor(now / ROUND_MS) + 1) * ROUND_MS;
 
 export function createLibvirtModel({ clock, files }: LibvirtModelPorts): LibvirtModel {
   const listeners = new Set<(guest?: string) => void>();
@@ -82,8 +85,7 @@ export function createLibvirtModel({ clock, files }: LibvirtModelPorts): Libvirt
   let followed: { readonly qemu: Virsh | undefined; readonly isAlone: boolean } | undefined;
   let changedAt = -Infinity;
   const stored = createGuestFiles(files, changed);
-  const fileCheck = createAlarm(clock, UNWATCHED_MS, () => void checkFiles());
-  const rounds = createAlarm(clock, ROUND_MS, () => void round());
+  let roundAt: Millis = 0;
   const isReliable = (): boolean => followed?.qemu !== undefined && followed.isAlone && stored.isWatched();
 
   function changed(guest?: string): void {
@@ -91,7 +93,6 @@ export function createLibvirtModel({ clock, files }: LibvirtModelPorts): Libvirt
     if (guest === undefined) known.clear();
     else known.delete(guest);
     [active, saved, changedAt] = [undefined, undefined, clock.now()];
-    if (guest === undefined) fileCheck.set();
     for (const listener of listeners) listener(guest);
   }
 
@@ -108,15 +109,9 @@ export function createLibvirtModel({ clock, files }: LibvirtModelPorts): Libvirt
   async function read(virsh: Virsh, guest: string, at: Millis): Promise<Reading> {
     const readAt = clock.wall();
     const found = await readGuest(virsh, guest);
-    if (found.kind === 'silent') {
-      known.delete(guest);
-      record(guest, { ...states.get(guest), isSilent: true }, at);
-    } else
-      record(
-        guest,
-        found.kind === 'known' ? { definition: found.definition, live: found.live } : undefined,
-        at,
-      );
+    const state = found.kind === 'known' ? { definition: found.definition, live: found.live } : undefined;
+    if (found.kind === 'silent') known.delete(guest);
+    record(guest, found.kind === 'silent' ? { ...states.get(guest), isSilent: true } : state, at);
     return { found, readAt };
   }
 
@@ -146,18 +141,10 @@ export function createLibvirtModel({ clock, files }: LibvirtModelPorts): Libvirt
     return text !== undefined && (found.kind !== 'known' || !text.endsWith(found.definition.trimEnd()));
   }
 
-  async function checkFiles(): Promise<void> {
-    if (followed?.qemu === undefined) return;
-    await stored.check();
-    if (!stored.isWatched()) fileCheck.set();
-  }
-
-  async function round(): Promise<void> {
-    const virsh = followed?.qemu;
-    if (virsh === undefined) return;
+  async function round(virsh: Virsh): Promise<void> {
+    roundAt = nextRound(clock.now());
     active = undefined;
     if ((await running(virsh)) === undefined) changed();
-    await checkFiles();
     await stored.checkSnapshots();
     // The guests take turns, so that they need only one connection.
     for (const [guest, last] of [...known]) {
@@ -167,16 +154,19 @@ export function createLibvirtModel({ clock, files }: LibvirtModelPorts): Libvirt
       await fresh(virsh, guest);
       for (const listener of listeners) listener(guest);
     }
-    rounds.set();
   }
 
   return {
     follow(qemu, isAlone) {
-      const wasReliable = isReliable();
       followed = { qemu, isAlone };
-      if (isReliable() !== wasReliable) changed();
-      void checkFiles();
-      rounds.set();
+      if (!isReliable()) known.clear();
+    },
+    async check() {
+      const qemu = followed?.qemu;
+      if (qemu === undefined) return undefined;
+      await stored.check();
+      if (clock.now() >= roundAt) await round(qemu);
+      return stored.isWatched() ? roundAt - clock.now() : UNWATCHED_MS;
     },
     current: (virsh, guest) => known.get(guest)?.reading ?? fresh(virsh, guest),
     fresh,
@@ -192,8 +182,6 @@ export function createLibvirtModel({ clock, files }: LibvirtModelPorts): Libvirt
     },
     validAge: () => (isReliable() ? Math.min(COMPLETE_MS, clock.now() - changedAt - READING_MS) : 0),
     listen: (listener) => void listeners.add(listener),
-    stop() {
-      for (const one of [fileCheck, rounds, stored]) one.stop();
-    },
+    stop: stored.stop,
   };
 }

@@ -1,5 +1,6 @@
 /** A libvirt with two guests, its files and their events, on vitest's fake timers. */
 import { onTestFinished, vi } from 'vitest';
+import { createTask, onGrid } from '#src/cluster/base/monitor.ts';
 import { createLibvirtModel } from '#src/libvirt/model.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 
@@ -41,6 +42,7 @@ export function fakeHost({ canWatch = true, isAlone = true } = {}) {
     const [verb = ''] = args;
     state.calls.push(verb);
     if (!state.isUp) return { kind: 'silent', message: 'down', missing: false, late: true };
+    if (verb === 'domstate') return { kind: 'done', stdout: 'running' };
     if (verb !== 'dumpxml')
       return { kind: 'done', stdout: args.join(' ') === 'list --name' ? state.active.join('\n') : '' };
     const isLive = !args.includes('--inactive') && state.active.includes(args.at(-1) ?? '');
@@ -54,5 +56,8 @@ export function fakeHost({ canWatch = true, isAlone = true } = {}) {
   }
   const model = createLibvirtModel({ clock, files });
   model.follow(virsh, isAlone);
+  const checks = createTask(onGrid(clock, 1_000), model.check);
+  model.listen((guest) => void (guest ?? checks.wake()));
+  checks.start();
   return { state, clock, files, watches, model, virsh, write };
 }

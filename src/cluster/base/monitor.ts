@@ -117,3 +117,10 @@ export function createTask(
     stopped: stopping.signal,
   };
 }
+
+/** Makes the rounds of a task begin at multiples of `step`, which gathers its events and lets tasks share their wakeups. */
+export function onGrid(clock: Clock, step: Millis): Clock {
+  // A deadline on the grid has slipped a little by the time that it is a delay.
+  const end = (period: Millis): Millis => Math.ceil((clock.now() + Math.max(period - 50, 1)) / step) * step;
+  return { ...clock, aligned: (period, work) => clock.after(end(period) - clock.now(), work) };
+}

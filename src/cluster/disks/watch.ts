@@ -1,6 +1,6 @@
 /** Reports the disk conflicts that no start could prevent, such as those from `virsh edit` and `virsh attach-disk`. */
-import { createAlarm } from '#src/base/alarm.ts';
 import type { Millis } from '#src/base/ports.ts';
+import { createTask, onGrid } from '#src/cluster/base/monitor.ts';
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { isTakingOver } from '#src/cluster/ledger/takeover.ts';
@@ -55,8 +55,8 @@ export function createDiskWatch(deps: DiskWatchDeps): DiskWatch {
   const { clock, config, ledger, configured, survey } = deps;
   let warnings: readonly Condition[] = [];
   let checked = { fingerprint: '', until: 0 };
-  let isChecking = false;
-  const alarm = createAlarm(clock, TICK, () => void checkIfDue());
+  const task = createTask(onGrid(clock, TICK), checkIfDue, Infinity);
+  task.start();
   const hasDisks = (): boolean => configured.resources(config()).length > 0;
 
   /** Changes when a resource, its definition, its disks in use or its state changes. */
@@ -86,20 +86,16 @@ export function createDiskWatch(deps: DiskWatchDeps): DiskWatch {
     checked = { fingerprint: current, until: Math.floor((clock.now() + interval) / TICK) * TICK };
   }
 
-  async function checkIfDue(): Promise<void> {
-    const isDue = (): boolean =>
-      clock.now() >= checked.until ||
-      (fingerprint() !== checked.fingerprint && !isTakingOver(ledger(), config(), deps.self));
-    if (isChecking || !deps.isMember() || !hasDisks()) return;
-    isChecking = isDue();
-    if (isChecking) await check(fingerprint());
-    isChecking = false;
-    alarm.set(isDue() ? undefined : checked.until);
+  async function checkIfDue(): Promise<Millis | undefined> {
+    if (!deps.isMember() || !hasDisks()) return undefined;
+    const current = isTakingOver(ledger(), config(), deps.self) ? checked.fingerprint : fingerprint();
+    if (current !== checked.fingerprint || clock.now() >= checked.until) await check(fingerprint());
+    return checked.until - clock.now();
   }
 
   return {
     follow() {
-      if (hasDisks()) return alarm.set();
+      if (hasDisks()) return task.wake();
       warnings = [];
       void deps.store(undefined);
     },
@@ -107,7 +103,7 @@ export function createDiskWatch(deps: DiskWatchDeps): DiskWatch {
       if (hasDisks()) warnings = (await conflicts(0)).map(conflictWarning);
     },
     warnings: () => warnings,
-    stop: alarm.stop,
+    stop: task.stop,
   };
 }
 

@@ -6,6 +6,7 @@ import { mapTexts } from '#src/base/safe-text.ts';
 import { mapInSlices } from '#src/base/time-slices.ts';
 import { CALLS, type CallHandlers } from '#src/cluster/base/calls.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { createTask, onGrid } from '#src/cluster/base/monitor.ts';
 import type { GuestNetworks, NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import type { DiskManager } from '#src/cluster/disks/manager.ts';
@@ -59,7 +60,6 @@ import { createStandbyInputs, type StandbyInputs } from './standby-inputs.ts';
 import { createStandbyResults, type StandbyResults, type StandbyResultsDeps } from './standby-results.ts';
 import { mayStartHere, objectionOf, type RunningReply } from './start-guard.ts';
 import { currentDefinition, storedState, synchronize } from './stored-state.ts';
-import { hasDefinitionFile } from './sync-context.ts';
 import { createSynchronizer, type Synchronizer } from './synchronizer.ts';
 import { createTextStore } from './text-store.ts';
 import { createGuestWarnings, type GuestWarningsDeps } from './warnings.ts';
@@ -229,10 +229,6 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     store,
     devices,
     deleted: (guest) => deletedOf(guest, liveXml(guest), RECENT),
-    local(name) {
-      const guest = kept().get(name);
-      return guest && !hasDefinitionFile(guest) ? model.guests().get(name)?.definition : undefined;
-    },
   });
   const installers = createInstallers();
   let reported = model.guests();
@@ -283,6 +279,8 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     ports,
   });
 
+  const libvirtChecks = createTask(onGrid(clock, 1_000), model.check);
+  model.listen((guest) => void (guest ?? libvirtChecks.wake()));
   let followed: ReturnType<typeof kept> | undefined;
   /** A query would activate libvirt's socket, so the model makes none without a QEMU guest. */
   async function followLibvirt(): Promise<void> {
@@ -294,6 +292,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     );
     const qemu = uris.includes(QEMU_URI) ? await libvirtOf(ports, { hypervisor: 'qemu' }) : undefined;
     if (followed === guests) model.follow(qemu, new Set(uris).size === 1);
+    libvirtChecks.wake();
   }
 
   async function definitionOf(guest: ResourceConfig): Promise<string | undefined> {
@@ -476,6 +475,8 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       await notes.begin();
       await notes.managed(config());
       await followLibvirt();
+      libvirtChecks.start();
+      synchronizer.start();
     },
     onReport: (key, report) => void record(key, report),
     follow() {
@@ -490,6 +491,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     stop() {
       memory.stop();
       synchronizer.stop();
+      libvirtChecks.stop();
       model.stop();
       standbyResults.stop();
     },

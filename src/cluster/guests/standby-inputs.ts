@@ -1,9 +1,7 @@
 /** Provides what the standby checks (reporting/trials) need from the core. They fetch it, so the core never waits for them. */
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import type { StandbyInput } from '#src/cluster/reporter/standby.ts';
-import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import type { Ledger } from '#src/membership/types.ts';
-import { nameConflicts } from '#src/preflight/guests/findings.ts';
 import type { DeviceCheck } from './device-check.ts';
 import type { TextStore } from './text-store.ts';
 
@@ -14,8 +12,6 @@ export interface StandbyInputsDeps {
   readonly store: Pick<TextStore, 'read'>;
   readonly devices: Pick<DeviceCheck, 'refresh' | 'findings'>;
   readonly deleted?: (guest: string) => Promise<readonly string[]>;
-  /** The guest's definition in the local libvirt, unless cluster.xml names a file for it. */
-  readonly local?: (guest: string) => string | undefined;
 }
 
 export function createStandbyInputs(deps: StandbyInputsDeps): StandbyInputs {
@@ -34,18 +30,7 @@ export function createStandbyInputs(deps: StandbyInputsDeps): StandbyInputs {
     for (const [index, [guest, digest]] of digests.entries()) {
       const definition = stored.get(guest);
       const found = definition === undefined ? [] : await devices.findings(guest, definition, isRefreshed);
-      const local = deps.local?.(guest) ?? definition;
-      const twin =
-        local === definition
-          ? []
-          : nameConflicts(parseDomain(local ?? '')?.uuid, parseDomain(definition ?? '')?.uuid);
-      inputs.push({
-        guest,
-        digest,
-        definition,
-        devices: [...twin, ...found],
-        deleted: deleted[index] ?? [],
-      });
+      inputs.push({ guest, digest, definition, devices: found, deleted: deleted[index] ?? [] });
     }
     return inputs;
   };

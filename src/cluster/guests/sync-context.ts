@@ -4,7 +4,6 @@ import { checksum } from '#src/base/checksum.ts';
 import type { Files, Host } from '#src/base/ports.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { guestRecord, type Part } from '#src/cluster/ledger/guest-records.ts';
-import type { KeptGuest } from '#src/config/guests.ts';
 import type { LibvirtModel } from '#src/libvirt/model.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { libvirtOf } from '#src/preflight/guests/local-definition.ts';
@@ -82,10 +81,6 @@ export async function publish(
     [part]: { cluster: digest, local: digest, ...(replaces !== digest && { replaces }) },
   });
   return undefined;
-}
-
-export function hasDefinitionFile({ resource: { attributes } }: KeptGuest): boolean {
-  return (attributes['xmlfile'] ?? '') !== '' || (attributes['path'] ?? '') !== '';
 }
 
 export function unavailable(by: string): string {

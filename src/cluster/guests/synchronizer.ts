@@ -2,19 +2,19 @@
  * Keeps the state of all guests synchronized with the cluster. A guest gets a round when libvirt or the ledger has
  * changed it. Only a guest that last ran here or has a warning also gets periodic rounds.
  */
-import { createAlarm } from '#src/base/alarm.ts';
 import { sameItems } from '#src/base/json.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { createQueue, type Queue } from '#src/base/queue.ts';
+import { createTask, onGrid } from '#src/cluster/base/monitor.ts';
 import { guestKey, guestRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import type { KeptGuest } from '#src/config/guests.ts';
+import { hasDefinitionFile, type KeptGuest } from '#src/config/guests.ts';
 import type { DiskImage } from '#src/libvirt/disk-images.ts';
-import { ROUND_MS } from '#src/libvirt/model.ts';
+import { nextRound } from '#src/libvirt/model.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
-import { hasDefinitionFile, type Purpose, type SyncContext, type SyncDeps } from './sync-context.ts';
+import type { Purpose, SyncContext, SyncDeps } from './sync-context.ts';
 import { type SyncResult, syncGuest } from './sync-guest.ts';
 import { runsElsewhere } from './sync-rules.ts';
 
@@ -42,6 +42,7 @@ export interface Synchronizer {
   ): Promise<T | undefined>;
   /** Call this when the ledger, the view or the configuration has changed. */
   follow(): void;
+  start(): void;
   stop(): void;
 }
 
@@ -70,7 +71,8 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
   const { clock } = deps.ports;
   const { model } = deps;
   const tracked = new Map<string, Tracked>();
-  const alarm = createAlarm(clock, GATHER, pollDue);
+  const task = createTask(onGrid(clock, GATHER), pollDue);
+  const wakeAt = (time: Millis): void => task.wake(time - clock.now());
   const inTurn = createQueue();
   let wasUpgraded: boolean | undefined;
   model.listen(changed);
@@ -135,7 +137,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
 
   async function poll(guest: string, state: Tracked): Promise<void> {
     const { defined } = state;
-    let next = (Math.floor(clock.now() / ROUND_MS) + 1) * ROUND_MS;
+    let next = nextRound(clock.now());
     state.isPolling = true;
     await exclusive(
       guest,
@@ -160,8 +162,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
     else if (defined > 0) state.due = clock.now() + REFRESH_SOON;
     if (state.due <= clock.now()) changed(guest);
     state.due = Math.min(state.due, next);
-    alarm.set(state.due);
-    if (!sameItems(factsOf(guest), state.facts)) alarm.set();
+    wakeAt(sameItems(factsOf(guest), state.facts) ? state.due : 0);
   }
 
   function pollNow(guest: string): void {
@@ -177,11 +178,11 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
       Object.assign(state, { due: Math.min(state.due, clock.now()), isQuiet: false });
       // Until a change of its disks is recorded, a crash would leave the guest with outdated images.
       if (name !== undefined && isHere(guest, 'started')) pollNow(guest);
-      else alarm.set();
+      else task.wake();
     }
   }
 
-  function pollDue(): void {
+  function pollDue(): undefined {
     if (!deps.isMember()) return;
     const [guests, now, isTakingOver] = [deps.guests(), clock.now(), deps.isTakingOver()];
     for (const guest of [...tracked.keys()].filter((one) => !guests.has(one))) {
@@ -200,9 +201,9 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
       // A start is followed by a round of its own, and must not compete with the polls of the other guests.
       const due = state.due + (isTakingOver && isHere(guest, 'starting') ? REFRESH_SOON : 0);
       if (due <= now) void poll(guest, state);
-      else alarm.set(due);
+      else wakeAt(due);
     }
-    void inTurn(deps.store.reconcile).then(alarm.set);
+    void inTurn(deps.store.reconcile).then(wakeAt);
   }
 
   return {
@@ -210,7 +211,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
       (await exclusive(guest, (context) => round(context, booted), purpose)) ?? { problems: [] },
     exclusive,
     follow() {
-      alarm.set();
+      task.wake();
       // The snapshot metadata is missing after a migration, so it is restored without waiting for the next poll.
       for (const guest of deps.guests().keys()) {
         const state = track(guest);
@@ -221,6 +222,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
         pollNow(guest);
       }
     },
-    stop: alarm.stop,
+    start: task.start,
+    stop: task.stop,
   };
 }

@@ -9,7 +9,7 @@ export interface StandbyInput {
   readonly digest: string;
   /** Undefined until it has arrived from the other nodes. */
   readonly definition: string | undefined;
-  /** The differences from the cluster's records; see DeviceCheck.findings and nameConflicts. */
+  /** The differences from the cluster's records; see DeviceCheck.findings. */
   readonly devices: readonly GuestFinding[];
   /** On the guest's node, the paths of the images that were deleted while it runs. */
   readonly deleted?: readonly string[];

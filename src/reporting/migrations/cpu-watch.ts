@@ -2,11 +2,10 @@
  * Predicts, for plans and the status, which guests on this node would lose CPU features in a live migration. The migration
  * itself is refused by libvirt or by agents/vm/cpu-check.ts, so an outdated prediction cannot crash a guest.
  */
-import { createAlarm } from '#src/base/alarm.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { createQueue } from '#src/base/queue.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
-import type { Monitor } from '#src/cluster/base/monitor.ts';
+import { createTask, type Monitor, onGrid } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { isTakingOver } from '#src/cluster/ledger/takeover.ts';
 import { commonCpuRemedy, lacksFeatures, restartRemedy } from '#src/conditions/cpu-text.ts';
@@ -57,15 +56,11 @@ export function createCpuWatch(deps: CpuWatchDeps): CpuWatch {
   let differences: readonly Difference[] = [];
   let compared = '';
   let dueAt: Millis = 0;
-  const alarm = createAlarm(clock, STEP_MS, compareIfDue);
-
-  function compareIfDue(): void {
-    void queue(async () => {
-      const isChanged = situation() !== compared && !isTakingOver(deps.ledger(), config(), self);
-      if (isChanged || clock.now() >= dueAt) await compareAll();
-      else alarm.set(dueAt);
-    });
-  }
+  const task = createTask(onGrid(clock, STEP_MS), async () => {
+    const isChanged = situation() !== compared && !isTakingOver(deps.ledger(), config(), self);
+    if (isChanged || clock.now() >= dueAt) await queue(compareAll);
+    return dueAt - clock.now();
+  });
 
   function residents(): readonly KeptGuest[] {
     return [...guestsOf(config()).values()].filter(({ service, resource }) => {
@@ -130,7 +125,7 @@ export function createCpuWatch(deps: CpuWatchDeps): CpuWatch {
       return found;
     });
     differences = (await Promise.all(results)).flat();
-    alarm.set(dueAt);
+    task.wake(dueAt - clock.now());
   }
 
   /** Combines the guests that differ from one target in the same features. */
@@ -144,12 +139,12 @@ export function createCpuWatch(deps: CpuWatchDeps): CpuWatch {
   }
 
   return {
-    start: compareIfDue,
-    follow: alarm.set,
-    stop: alarm.stop,
+    start: task.start,
+    follow: task.wake,
+    stop: task.stop,
     reloaded() {
       dueAt = 0;
-      alarm.set();
+      task.wake();
     },
     refresh: () => queue(compareAll),
     faults: () =>

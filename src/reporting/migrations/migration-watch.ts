@@ -4,14 +4,13 @@
  */
 
 import type { PeerReach } from '#src/api/types/guest-checks.ts';
-import { createAlarm } from '#src/base/alarm.ts';
 import { backoff } from '#src/base/backoff.ts';
 import { sameJson } from '#src/base/json.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { mapTexts } from '#src/base/safe-text.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { Monitor } from '#src/cluster/base/monitor.ts';
+import { createTask, type Monitor, onGrid } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { lastTrials } from '#src/cluster/ledger/trial-records.ts';
 import type { Methods } from '#src/cluster/reporter/contract.ts';
@@ -114,7 +113,7 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
   let lastFailure: Millis = 0;
   let media = '';
   let reloads = 0;
-  const alarm = createAlarm(clock, STEP_MS, testDue);
+  const task = createTask(onGrid(clock, STEP_MS), testDue);
 
   function migrants(active: ClusterConfig, to: NodeId) {
     return [...guestsOf(active).values()].filter(({ service }) => {
@@ -228,7 +227,7 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
     peer.change = undefined;
     peer.testing = findCurrentFaults(node.id, peer.isThorough === true).then((faults) => {
       peer.testing = undefined;
-      alarm.set();
+      task.wake();
       peer.isThorough = false;
       if (peer.faults.length + faults.length > 0) peer.explainedAt = clock.wall();
       peer.faults = faults;
@@ -280,18 +279,18 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
     });
   }
 
-  function testDue(): void {
+  function testDue(): undefined {
     const inserted = deps.media.state();
     if (inserted !== media) for (const peer of peers.values()) peer.change ??= 'media';
     media = inserted;
     for (const [node, peer] of current()) {
       if (peer.change || clock.now() >= peer.dueAt) void test(node, peer);
-      else alarm.set(peer.dueAt);
+      else task.wake(peer.dueAt - clock.now());
     }
   }
 
   function testSoon(isWanted: (peer: Peer) => boolean): void {
-    alarm.set();
+    task.wake();
     for (const peer of peers.values()) {
       if (!isWanted(peer)) continue;
       peer.dueAt = Math.min(peer.dueAt, clock.now());
@@ -300,15 +299,15 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
   }
 
   return {
-    start: testDue,
-    stop: alarm.stop,
-    viewEnded: alarm.set,
+    start: task.start,
+    stop: task.stop,
+    viewEnded: task.wake,
     reloaded() {
       reloads += 1;
       testSoon(() => true);
     },
     follow() {
-      alarm.set();
+      task.wake();
       const entryOf = (service: string) => serviceEntry(deps.ledger(), service);
       const ended = migrating.map(entryOf).filter((entry) => entry?.state !== 'migrating');
       const own = [...guestsOf(config()).values()].flatMap(({ service }) =>
@@ -331,7 +330,7 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
       return all.flatMap(([, { faults }]) => faults);
     },
     retest() {
-      alarm.set();
+      task.wake();
       for (const peer of peers.values()) peer.change = 'settings';
     },
     reach,

@@ -1,8 +1,8 @@
 /** Keeps the failover readiness up to date, and reports lasting changes as events. */
 import type { NodeReadiness, Readiness } from '#src/api/types/readiness.ts';
-import { createAlarm } from '#src/base/alarm.ts';
 import { sameItems } from '#src/base/json.ts';
 import type { Millis } from '#src/base/ports.ts';
+import { createTask, onGrid } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import type { Member, NodeId, View } from '#src/membership/types.ts';
@@ -34,10 +34,10 @@ export function createReadinessWatch(deps: PartContext): Part<'readiness'> {
   /** The problems as a string that is empty if there are none. A cluster that starts out ready causes no event. */
   let latest = { problems: '', since: 0 };
   const lastEvent = deps.memo<{ readonly problems: string; readonly asCoordinator: boolean }>('announced');
-  const alarm = createAlarm(clock, STEP_MS, check);
+  const task = createTask(onGrid(clock, STEP_MS), check, 0);
 
   function follow(): void {
-    alarm.set();
+    task.wake();
     const members = core.view?.members ?? seen.members;
     const { version } = config();
     if (members === seen.members && version === seen.version) return;
@@ -123,7 +123,7 @@ export function createReadinessWatch(deps: PartContext): Part<'readiness'> {
     );
   }
 
-  function check(): void {
+  function check(): undefined {
     const readiness = current();
     const isWaiting = readiness?.nodes.some(isPending) === true;
     const untried = untriedServices(readiness);
@@ -133,14 +133,15 @@ export function createReadinessWatch(deps: PartContext): Part<'readiness'> {
     fewestUntried = untried > 0 ? Math.min(untried, fewestUntried) : Infinity;
     if (readiness === undefined || readiness.state === 'checking') latest = { ...latest, since: clock.now() };
     else announce(readiness);
-    if (isWaiting || latest.problems !== (lastEvent.get()?.problems ?? '')) alarm.set();
+    if (isWaiting || latest.problems !== (lastEvent.get()?.problems ?? '')) task.wake();
   }
 
   return {
     // The heartbeats and the checks of the fence devices change without a notice, but usually with an event.
     poll: check,
-    event: () => alarm.set(),
-    stop: alarm.stop,
+    event: () => task.wake(),
+    start: task.start,
+    stop: task.stop,
     follow,
     reloaded: follow,
     methods: {

@@ -1,19 +1,21 @@
 /** The reporting part that checks a guest on its standby and on its owner, after each change of the guest and periodically. */
-import { createAlarm } from '#src/base/alarm.ts';
+
 import { sameItems } from '#src/base/json.ts';
 import { type Files, type Millis, pause } from '#src/base/ports.ts';
+import { createTask, onGrid } from '#src/cluster/base/monitor.ts';
 import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { StandbyInput } from '#src/cluster/reporter/standby.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { guestsOf } from '#src/config/guests.ts';
+import { guestsOf, hasDefinitionFile } from '#src/config/guests.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import { isSocketEnabled, libvirtDaemon } from '#src/libvirt/units.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
-import { error } from '#src/preflight/guests/findings.ts';
+import { error, nameConflicts } from '#src/preflight/guests/findings.ts';
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { sweepStandIn } from '#src/preflight/guests/stand-in-removal.ts';
 import { type Provided, providedFor } from '#src/preflight/provided.ts';
@@ -47,9 +49,7 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
   /** The facts about each guest at its last check. */
   let checked = new Map<string, readonly unknown[]>();
   let sweepAt: Millis = 0;
-  let isChecking = false;
-  let isStopped = false;
-  const alarm = createAlarm(clock, STEP_MS, () => void checkDue());
+  const task = createTask(onGrid(clock, STEP_MS), checkDue, 0);
   const standby = createStandbyCheck({
     self,
     config,
@@ -72,12 +72,19 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
     return guestsOf(config()).has(guest) ? providedFor(config(), guest) : undefined;
   }
 
+  function twinsOf({ guest, definition = '' }: StandbyInput): StandbyInput['devices'] {
+    const [kept, local] = [guestsOf(config()).get(guest), state.guests.get(guest)?.definition];
+    if (kept === undefined || local === undefined || hasDefinitionFile(kept)) return [];
+    return nameConflicts(parseDomain(local)?.uuid, parseDomain(definition)?.uuid);
+  }
+
   async function* inputsOf(guests: readonly string[]): AsyncIterable<CheckInput> {
     for (let first = 0; first < guests.length; first += BATCH) {
       for (const input of await core.standbyInputs(guests.slice(first, first + BATCH))) {
-        if (isStopped) return;
+        if (task.stopped.aborted) return;
         yield {
           ...input,
+          devices: [...twinsOf(input), ...input.devices],
           here: state.guests,
           virsh: async (...args) => (await virshOf(input.guest))(...args),
         };
@@ -88,7 +95,7 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
   /** Reports a libvirt that is not running. One that is only slow makes the readiness unknown after a while. */
   async function checkLibvirt(guest: string): Promise<void> {
     const since = silentSince.getOrInsertComputed(guest, () => clock.now());
-    if (clock.now() - since < LIBVIRT_GRACE || isStopped) return;
+    if (clock.now() - since < LIBVIRT_GRACE || task.stopped.aborted) return;
     await reportLibvirt(guest);
   }
 
@@ -128,10 +135,9 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
     isSilent(guest) || !sameItems(factsOf(guest), checked.get(guest));
 
   /** Checks one guest at a time, so that thirty guests do not start their checks concurrently. */
-  async function checkDue(): Promise<void> {
+  async function checkDue(): Promise<Millis | undefined> {
     const all = (): readonly string[] => [...guestsOf(config()).keys()];
-    if (isChecking || state.view === undefined || all().length === 0) return;
-    isChecking = true;
+    if (state.view === undefined || all().length === 0) return undefined;
     const isSweep = clock.now() >= sweepAt;
     if (isSweep) sweepAt = Math.floor((clock.now() + SWEEP) / STEP_MS) * STEP_MS;
     const due = all().filter((guest) => isSweep || isOutdated(guest));
@@ -145,13 +151,12 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
     for await (const input of inputsOf(answered.filter(owner.isDue))) await owner.check(input);
     for (const guest of due) if (isSilent(guest) && isChecked(guest)) await checkLibvirt(guest);
     if (answered.length > 0) await autostart.check();
-    isChecking = false;
-    alarm.set(all().some((guest) => isOutdated(guest) || awaitsRetry(guest)) ? undefined : sweepAt);
+    return all().some((guest) => isOutdated(guest) || awaitsRetry(guest)) ? 0 : sweepAt - clock.now();
   }
 
   function follow(): void {
     standby.follow();
-    alarm.set();
+    task.wake();
   }
 
   function isChecked(guest: string): boolean {
@@ -203,15 +208,14 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
       // The core stops retrying an unfinished removal at the first report.
       void sweepStandIn(ports);
       standby.start();
-      alarm.set();
+      task.start();
     },
     follow,
     reloaded: follow,
     viewEnded: follow,
     warnings: () => [standby, owner, autostart].flatMap((check) => check.warnings()),
     stop() {
-      isStopped = true;
-      alarm.stop();
+      task.stop();
       standby.stop();
     },
   };

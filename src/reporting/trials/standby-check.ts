@@ -4,8 +4,8 @@
  * long intervals. A guest without a current result is pending or unknown, and never treated as fit.
  */
 import type { GuestFinding } from '#src/api/types/guest-checks.ts';
-import { createAlarm } from '#src/base/alarm.ts';
 import type { Millis } from '#src/base/ports.ts';
+import { createTask, onGrid } from '#src/cluster/base/monitor.ts';
 import { isEligible } from '#src/cluster/guests/standby-rules.ts';
 import { runsElsewhere } from '#src/cluster/guests/sync-rules.ts';
 import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
@@ -115,7 +115,7 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     mustYield: () => busy() || isServiced(ledger(), self),
     finished: changed,
   });
-  const alarm = createAlarm(clock, STEP_MS, publish);
+  const task = createTask(onGrid(clock, STEP_MS), publish);
   let lastAnswer = 0;
   let storageFaults = 0;
 
@@ -284,17 +284,17 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
 
   function changed(guest: string): void {
     report(guest);
-    alarm.set();
+    task.wake();
   }
 
-  function publish(isRequested = false): void {
+  function publish(isRequested = false): undefined {
     // Without a view, no checks are requested.
     if (deps.view() === undefined) for (const state of watched.values()) state.answeredAt = clock.now();
     const guests = [...new Set([...guestsOf(config()).keys(), ...histories.keys()])];
     const results = guests.flatMap((guest) => report(guest) ?? []);
     publisher.offer(results, isRequested);
     const staleAt = Math.min(...watched.values().map(({ answeredAt }) => answeredAt + STALE));
-    alarm.set(deps.view() === undefined || results.length < watched.size ? undefined : staleAt);
+    task.wake(deps.view() === undefined || results.length < watched.size ? 0 : staleAt - clock.now());
   }
 
   return {
@@ -358,9 +358,9 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     expire: () => checks.expire(),
     publish: () => publish(watched.size > 0),
     results: publisher.offered,
-    start: publish,
+    start: task.start,
     follow() {
-      alarm.set();
+      task.wake();
       // Paths that have timed out are inspected rarely, so the return of their storage would be detected late.
       const faults = healthRecord(ledger(), self)?.storage?.length ?? 0;
       if (faults < storageFaults) checks.expire();
@@ -370,7 +370,7 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     },
     stop() {
       for (const cancel of requested) cancel.abort();
-      alarm.stop();
+      task.stop();
       trials.stop();
       publisher.stop();
     },

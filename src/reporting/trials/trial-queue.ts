@@ -1,6 +1,7 @@
 /** Decides when the trial starts on this host run: one at a time, and never while the host has more important work. */
-import { createAlarm } from '#src/base/alarm.ts';
+
 import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
+import { createTask, onGrid } from '#src/cluster/base/monitor.ts';
 import type { TrialVerdict } from '#src/reporting/trials/trial-start.ts';
 import { STEP_MS } from '../part.ts';
 import type { Recheck } from './network-disks.ts';
@@ -77,12 +78,12 @@ export function createTrialQueue({ clock, interval, mustYield, finished }: Trial
   const entries = new Map<string, Entry>();
   let running: AbortController | undefined;
   let timer: Cancel = () => {};
-  let isStopped = false;
   let notBefore = 0;
   let retriesFrom = 0;
   let periodicFrom = 0;
   let rechecksFrom = 0;
-  const alarm = createAlarm(clock, STEP_MS, follow);
+  const task = createTask(onGrid(clock, STEP_MS), follow, Infinity);
+  task.start();
 
   function next(): readonly [string, Entry] | undefined {
     const now = clock.now();
@@ -180,7 +181,7 @@ export function createTrialQueue({ clock, interval, mustYield, finished }: Trial
     if (entry.attempts === 0) periodicFrom = began + (interval() ?? 0) / (2 * entries.size);
     const verdict = await request.run(cancel.signal);
     running = undefined;
-    if (isStopped) return;
+    if (task.stopped.aborted) return;
     const now = clock.now();
     retriesFrom = now + Math.min(REST_FACTOR * (now - began), LONGEST_RETRY);
     notBefore = Math.max(notBefore, now + BETWEEN_TRIALS);
@@ -188,17 +189,17 @@ export function createTrialQueue({ clock, interval, mustYield, finished }: Trial
     follow();
   }
 
-  function follow(): void {
-    const job = running === undefined && !isStopped ? nextJob() : undefined;
+  function follow(): undefined {
+    const job = running === undefined && !task.stopped.aborted ? nextJob() : undefined;
     if (running === undefined && job === undefined) {
-      alarm.set(nextDue());
+      task.wake(nextDue() - clock.now());
       return;
     }
     timer();
     if (mustYield()) {
       notBefore = clock.now() + AFTER_YIELDING;
       running?.abort();
-      alarm.set();
+      task.wake();
     } else if (job !== undefined) {
       if (clock.now() >= notBefore) void job();
       else timer = clock.after(notBefore - clock.now(), follow);
@@ -217,7 +218,7 @@ export function createTrialQueue({ clock, interval, mustYield, finished }: Trial
     record(guest, verdict) {
       const entry = entries.get(guest);
       if (entry?.request !== undefined) settle(guest, entry, entry.request.inputs, verdict);
-      alarm.set();
+      task.wake();
     },
     result(guest) {
       const { last, request } = entries.get(guest) ?? {};
@@ -231,8 +232,7 @@ export function createTrialQueue({ clock, interval, mustYield, finished }: Trial
     },
     follow,
     stop() {
-      isStopped = true;
-      alarm.stop();
+      task.stop();
       timer();
       running?.abort();
     },

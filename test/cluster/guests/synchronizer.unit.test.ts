@@ -1,23 +1,21 @@
 /** When a guest gets a round, and what that costs in libvirt. */
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { checksum } from '#src/base/checksum.ts';
 import { createSynchronizer } from '#src/cluster/guests/synchronizer.ts';
 import { guestKey, guestRecord } from '#src/cluster/ledger/guest-records.ts';
-import type { Virsh } from '#src/libvirt/virsh.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { fakeHost, pass, RUNNING, STORED } from '#test/libvirt/fake-host.ts';
+import { virshPorts } from '#test/libvirt/ports.ts';
 import { entry } from '#test/resources/service-samples.ts';
-
-const libvirt = vi.hoisted(() => ({ virsh: undefined as Virsh | undefined }));
-vi.mock('#src/preflight/guests/local-definition.ts', async (original) => ({
-  ...(await original<object>()),
-  libvirtOf: async () => libvirt.virsh,
-}));
 
 /** Node 1 is the standby of the guest g. */
 async function standby() {
   const host = fakeHost();
-  libvirt.virsh = host.virsh;
+  const { commands } = virshPorts(async ({ args }) => {
+    const answer = await host.virsh(args.slice(3));
+    const output = { stdout: answer.kind === 'done' ? answer.stdout : '', stderr: '' };
+    return answer.kind === 'done' ? { kind: 'exited', code: 0, ...output } : { kind: 'timed-out', ...output };
+  });
   const guests = new Map([['g', { service: 'vm:g', resource: { attributes: {} } }]]);
   const ledger = new Map<string, { value: unknown }>();
   const seen = { rounds: 0, isSilent: false, hasWarning: false, isTakingOver: false, baseline: {} };
@@ -29,7 +27,7 @@ async function standby() {
   const synchronizer = createSynchronizer({
     self: 1,
     nodeName: 'n1',
-    ports: host,
+    ports: { ...host, commands },
     model: host.model,
     ledger: () => ledger,
     guests: () => guests,
@@ -53,6 +51,7 @@ async function standby() {
       Object.assign(seen, { rounds: seen.rounds + 1, isSilent: round.result.silent !== undefined }),
   } as never);
   const service = (state: ServiceEntry['state'], owner: number) => put('vm:g', entry(state, { owner }));
+  synchronizer.start();
   await synchronizer.sync('g', 'flush');
   service('started', 2);
   await pass(61_000);
@@ -109,7 +108,7 @@ test('a guest is read once after its start in a takeover, and again immediately 
   await synchronizer.sync('g', 'flush', []);
   service('started', 1);
   await pass(120_000);
-  expect(calls()).toEqual(['dumpxml', 'dumpxml', 'dumpxml', 'snapshot-list', 'checkpoint-list']);
+  expect(calls()).toEqual(['dumpxml', 'dumpxml', 'dumpxml', 'domstate', 'snapshot-list', 'checkpoint-list']);
   const before = digest();
   state.memory = 2;
   write(STORED, 'g.xml');

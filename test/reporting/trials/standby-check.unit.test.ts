@@ -135,7 +135,6 @@ function standby({
     ledger: () => ledger as never,
     store: { read: async () => xml },
     devices: { refresh: async () => true, findings: async () => host.devices },
-    local: () => host.local,
   });
   function received(key: string, json: string): void {
     seen.reports += 1;
@@ -172,6 +171,7 @@ function standby({
   };
   const parts = {
     guests: { standbyInputs: inputs, standbyResults: results },
+    node: { drbd: {} },
     configManager: {},
     watches: { publishWarnings: async () => {} },
   };
@@ -191,6 +191,7 @@ function standby({
       get guests() {
         const silent = host.libvirt === undefined ? [] : guests.map((guest) => [guest, SILENT] as const);
         return new Map<string, object>([
+          ...(host.local === undefined ? [] : [['g', { definition: host.local }] as const]),
           ...silent,
           ...[...host.running].map(([name, live]) => [name, { live }] as const),
         ]);
