@@ -1,6 +1,7 @@
 /** Detects what else uses the network of a host's address, in order to find the private link between the nodes. */
-import { canonicalIp } from '#src/base/address.ts';
+import { parseInterfaces } from '#src/base/interfaces.ts';
 import { parseJson } from '#src/base/json.ts';
+import type { Interface } from '#src/base/ports.ts';
 
 export interface LinkUse {
   /** The bridge that has the address, or that uses the same network card. Guests connect to a bridge. */
@@ -18,15 +19,6 @@ export type LinkUses = ReadonlyMap<string, LinkUse>;
 /** `parseLinkUses` reads the output of `ip` with LIST_ADDRESSES and with these arguments. */
 export const LIST_ROUTES = ['-json', 'route', 'show', 'table', 'all', 'default'] as const;
 
-interface Device {
-  readonly ifname?: string;
-  /** The parent of a VLAN, or the other end of a veth pair. */
-  readonly link?: string;
-  readonly master?: string;
-  readonly linkinfo?: { readonly info_kind?: string };
-  readonly addr_info?: readonly { readonly local?: string }[];
-}
-
 interface Route {
   readonly dev?: string;
   readonly nexthops?: readonly Route[];
@@ -34,34 +26,31 @@ interface Route {
 
 /** `speeds` has a line `/sys/class/net/NAME/speed:MBITS` for each interface. Never throws. */
 export function parseLinkUses(addresses: string, routes = '', speeds = ''): LinkUses {
-  const devices = objectsIn<Device>(parseJson(addresses));
+  const devices = parseInterfaces(addresses);
   const routed = objectsIn<Route>(parseJson(routes)).flatMap((route) =>
     [route, ...objectsIn<Route>(route.nexthops)].map(({ dev }) => dev),
   );
-  const tapped = devices.filter(({ linkinfo }) => linkinfo?.info_kind === 'macvtap').map(({ link }) => link);
+  const tapped = devices.filter(({ kind }) => kind === 'macvtap').map(({ parent }) => parent);
   const speedOf = new Map(
     [...speeds.matchAll(/([^/]+)\/speed:(\d+)$/gm)].map(([, name, speed]) => [name, Number(speed)]),
   );
-  const named = (name: string | undefined): readonly Device[] =>
-    devices.filter(({ ifname }) => name !== undefined && ifname === name);
-  const bridgeOf = (device: Device): string | undefined => {
-    const cards = device.linkinfo?.info_kind === 'vlan' ? [device, ...named(device.link)] : [device];
-    return [...cards, ...cards.flatMap(({ master }) => named(master))].find(({ linkinfo }) =>
-      ['bridge', 'openvswitch'].includes(linkinfo?.info_kind ?? ''),
-    )?.ifname;
+  const named = (name: string | undefined): readonly Interface[] =>
+    devices.filter((one) => one.name === name);
+  const bridgeOf = (device: Interface): string | undefined => {
+    const cards = device.kind === 'vlan' ? [device, ...named(device.parent)] : [device];
+    const all = [...cards, ...cards.flatMap(({ master }) => named(master))];
+    return all.find(({ kind }) => kind === 'bridge' || kind === 'openvswitch')?.name;
   };
   return new Map(
     devices.flatMap((device) => {
-      const [bridge, speed] = [bridgeOf(device), speedOf.get(device.ifname)];
+      const [bridge, speed] = [bridgeOf(device), speedOf.get(device.name)];
       const use: LinkUse = {
         ...(bridge !== undefined && { bridge }),
-        ...(routed.includes(device.ifname) && { hasDefaultRoute: true }),
-        ...(tapped.includes(device.ifname) && { hasMacvtap: true }),
+        ...(routed.includes(device.name) && { hasDefaultRoute: true }),
+        ...(tapped.includes(device.name) && { hasMacvtap: true }),
         ...(speed !== undefined && { speed }),
       };
-      return objectsIn<{ readonly local?: unknown }>(device.addr_info).map(
-        ({ local }) => [canonicalIp(String(local)) ?? '', use] as const,
-      );
+      return device.addresses.map(({ ip }) => [ip, use] as const);
     }),
   );
 }

@@ -9,7 +9,11 @@ const DEVICES = [
   { ifname: 'office', addr_info: [{ local: '10.0.2.1' }] },
   { ifname: 'direct', addr_info: [{ local: '10.0.3.1' }] },
   { ifname: 'macvtap0', link: 'direct', linkinfo: { info_kind: 'macvtap' } },
-];
+].map(({ addr_info = [], ...device }) => ({
+  ...device,
+  flags: [],
+  addr_info: addr_info.map((one) => ({ ...one, prefixlen: 24 })),
+}));
 const ROUTES: Readonly<Record<string, object>> = {
   '10.0.0.2': { dev: 'br0', prefsrc: '10.0.0.1' },
   '10.0.1.2': { dev: 'cable', prefsrc: '10.0.1.1' },

@@ -51,22 +51,18 @@ export function exclusiveAddresses(node: NodeId, { nodes }: ClusterConfig, self:
 export function createHostWatch(deps: HostWatchDeps): HostWatch {
   const { self, config, isMissed, commands } = deps;
   const { start, resume, stop } = createTask(deps.clock, pingAll);
-  const found = new Map<NodeId, string>();
-  const silent = new Set<NodeId>();
+  const answers = new Map<NodeId, Awaited<ReturnType<typeof firstReached>>>();
+  const ofMissed = () => [...answers].filter(([node]) => isMissed(node));
 
   async function ask(node: NodeId): Promise<string | undefined> {
     const answer = await firstReached(commands, exclusiveAddresses(node, config(), self));
-    if (answer.at === undefined) found.delete(node);
-    else found.set(node, answer.at);
-    if (answer.silent) silent.add(node);
-    else silent.delete(node);
+    answers.set(node, answer);
     return answer.at;
   }
 
   async function pingAll(): Promise<NextRound> {
     // Results from an earlier absence do not apply to the next one.
-    for (const id of found.keys()) if (!isMissed(id)) found.delete(id);
-    for (const id of silent) if (!isMissed(id)) silent.delete(id);
+    for (const id of answers.keys()) if (!isMissed(id)) answers.delete(id);
     const others = config().nodes.filter(({ id }) => id !== self && isMissed(id));
     await Promise.all(others.map(({ id }) => ask(id)));
     return others.length === 0 && deps.areAllUp() ? undefined : PING_INTERVAL;
@@ -77,7 +73,7 @@ export function createHostWatch(deps: HostWatchDeps): HostWatch {
     peerChanged: resume,
     stop,
     ask,
-    answering: () => new Map([...found].filter(([node]) => isMissed(node))),
-    silent: () => new Set([...silent].filter(isMissed)),
+    answering: () => new Map(ofMissed().flatMap(([node, { at }]) => (at === undefined ? [] : [[node, at]]))),
+    silent: () => new Set(ofMissed().flatMap(([node, { silent }]) => (silent ? node : []))),
   };
 }

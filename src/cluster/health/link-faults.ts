@@ -2,7 +2,6 @@
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import type { Echo } from '#src/wire/types.ts';
 
 export interface LinkFaultInput {
   readonly self: NodeId;
@@ -51,7 +50,6 @@ interface Pair {
 /** Returns the faults in link order. Peers without heartbeats on any link are ignored, as all their links are down. */
 export function linkFaults(input: LinkFaultInput): readonly LinkFault[] {
   const { links, unbound = new Map<number, string>() } = input;
-  if (unbound.size === 0 && links.every((_, link) => nothingIsDown(link, input.peers))) return [];
   const pairs = links.map((_, link) => pairsOn(link, input));
   const isFine = (link: number): boolean =>
     !unbound.has(link) && narrow(link, input).length === 0 && (pairs[link]?.every(({ up }) => up) ?? true);
@@ -98,20 +96,6 @@ function troubleOn(link: number, pairs: readonly Pair[] = [], input: LinkFaultIn
   };
 }
 
-/** Whether no node reports a fault on that link. This common case must be cheap, because it runs every keepalive. */
-function nothingIsDown(link: number, peers: readonly PeerView[]): boolean {
-  for (const peer of peers) {
-    if (!isHeard(peer.state)) continue;
-    const seen = peer.links[link];
-    if (seen?.up !== true || seen.longest !== undefined) return false;
-    for (const other of peers) {
-      if (other === peer || !isHeard(other.state) || seen.claims === undefined) continue;
-      if (isDown(seen.claims, other.id)) return false;
-    }
-  }
-  return true;
-}
-
 /** Describes an MTU problem for each peer that heartbeats reach on that link, but longer packets do not. */
 function narrow(link: number, input: LinkFaultInput): readonly string[] {
   const { self, nodeName } = input;
@@ -123,11 +107,6 @@ function narrow(link: number, input: LinkFaultInput): readonly string[] {
       `packets longer than ${what} are lost between ${nodeName(self)} and ${nodeName(id)} (check the MTU)`,
     ];
   });
-}
-
-function isDown(claims: readonly Echo[], about: NodeId): boolean {
-  for (const { node, up } of claims) if (node === about) return up === false;
-  return true;
 }
 
 function livePeers(input: LinkFaultInput): readonly PeerView[] {

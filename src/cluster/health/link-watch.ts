@@ -24,8 +24,6 @@ interface Debounced<T> {
   seen: T;
 }
 
-/** Clocks synchronized by NTP differ by far less, and a heartbeat is never this late. */
-export const MAX_SKEW_MS: Millis = 10_000;
 /** A recovery needs two checks after the last sign of a fault. */
 const LAST_CHECKS = 3;
 const NOTIFY_MS: Millis = 5_000;
@@ -37,7 +35,7 @@ export function linkAddress({ nodes }: ClusterConfig, node: NodeId, link: number
 /** `suspect` is called every NOTIFY_MS while reporting/links may find a fault, and once afterward. */
 export function createLinkWatch(deps: NodeContext, suspect: () => void): LinkWatch {
   const { clock, config, membership } = deps;
-  const up = new Map<NodeId, Map<string, Debounced<boolean>>>();
+  const up = new Map<string, Debounced<boolean>>();
   const faults = new Map<string, Debounced<string>>();
   /** The warning for each link whose fault has been reported. */
   const warnings = new Map<string, Condition>();
@@ -45,9 +43,7 @@ export function createLinkWatch(deps: NodeContext, suspect: () => void): LinkWat
   const reported = new Map<string, string>();
   /** Links whose fault was reported, and which have carried no heartbeats since. */
   const unproven = new Set<string>();
-  /** Whether the last check found no fault and none is reported. */
-  let quiet = true;
-  const task = createTask(clock, round);
+  const task = createTask(clock, check);
   let checksLeft = LAST_CHECKS;
   /** When each peer's last heartbeat arrived on each link. */
   const arrivals = new Map<NodeId, Millis[]>();
@@ -68,10 +64,6 @@ export function createLinkWatch(deps: NodeContext, suspect: () => void): LinkWat
     debounced.seen = value;
     all.set(key, debounced);
     return lasts;
-  }
-
-  function upOf(peer: NodeId): Map<string, Debounced<boolean>> {
-    return up.getOrInsertComputed(peer, () => new Map<string, Debounced<boolean>>());
   }
 
   function conditionOf({ link, text, trouble }: LinkFault): Condition {
@@ -107,8 +99,8 @@ export function createLinkWatch(deps: NodeContext, suspect: () => void): LinkWat
     if (!isReported) deps.emit({ name: 'link.fault', message: text, data: { link } });
   }
 
-  function check(): void {
-    const { links } = config().heartbeat;
+  function check(): NextRound {
+    const { links, keepalive } = config().heartbeat;
     // A peer whose daemon is restarting is down on all links, and its wait already explains that.
     const peers = membership()
       .peers()
@@ -116,11 +108,9 @@ export function createLinkWatch(deps: NodeContext, suspect: () => void): LinkWat
     for (const { id, state, links: seen } of peers) {
       // The peer.dead event already covers a dead peer.
       if (!isHeard(state)) continue;
-      const debounced = upOf(id);
-      for (let index = 0; index < links.length; index++) {
-        const link = links[index] as string;
+      for (const [index, link] of links.entries()) {
         const isUp = seen[index]?.up === true;
-        if (!isNew(debounced, link, isUp, true)) continue;
+        if (!isNew(up, `${id} ${link}`, isUp, true)) continue;
         const node = deps.nodeName(id);
         const why = isUp ? '' : `: ${seen[index]?.reason}`;
         const message = `link ${link} to ${node} is ${isUp ? 'up' : 'down'}${why}`;
@@ -135,7 +125,6 @@ export function createLinkWatch(deps: NodeContext, suspect: () => void): LinkWat
       carrier,
       unbound: membership().unbound,
     });
-    if (found.length === 0 && quiet) return;
     for (const [index, link] of links.entries()) {
       const fault = found.find((one) => one.link === link);
       if (isNew(faults, link, fault?.text ?? '', '')) {
@@ -147,14 +136,9 @@ export function createLinkWatch(deps: NodeContext, suspect: () => void): LinkWat
       if (isUp && !warnings.has(link) && unproven.delete(link))
         deps.emit({ name: 'link.ok', message: `link ${link} has recovered`, data: { link } });
     }
-    quiet = found.length === 0 && unproven.size === 0;
-  }
-
-  function round(): NextRound {
-    check();
-    const peers = membership().peers();
-    checksLeft = quiet && peers.every(({ state }) => state !== 'late') ? checksLeft - 1 : LAST_CHECKS;
-    return checksLeft > 0 ? config().heartbeat.keepalive : undefined;
+    const isQuiet = found.length + unproven.size === 0 && peers.every(({ state }) => state !== 'late');
+    checksLeft = isQuiet ? checksLeft - 1 : LAST_CHECKS;
+    return checksLeft > 0 ? keepalive : undefined;
   }
 
   function resume(): void {
@@ -181,12 +165,10 @@ export function createLinkWatch(deps: NodeContext, suspect: () => void): LinkWat
     start: task.start,
     peerChanged: resume,
     heard(heartbeat) {
-      const { blocked = [], wall = clock.wall() } = heartbeat;
       const { failed } = membership().traffic;
       const hasFault = isImpaired(heartbeat);
       if (hasFault) resume();
-      const isSkewed = Math.abs(wall - clock.wall()) >= MAX_SKEW_MS;
-      if (hasFault || isSkewed || blocked.length > 0 || failed > failedSends) suspectAt = clock.now();
+      if (hasFault || heartbeat.blocked?.length || failed > failedSends) suspectAt = clock.now();
       failedSends = failed;
       if (suspectAt < notifiedAt || clock.now() - notifiedAt < NOTIFY_MS) return;
       notifiedAt = clock.now();

@@ -2,10 +2,10 @@
 import type { ClockDifference, PortReport } from '#src/api/types/doctor.ts';
 import type { PortTest } from '#src/api/types/shared-status.ts';
 import { isBlocked } from '#src/base/ports.ts';
-import { MAX_SKEW_MS } from '#src/cluster/health/link-watch.ts';
 import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { clocksDiffer } from '#src/preflight/host-problems.ts';
+import { MAX_SKEW_MS } from '../links/clock-watch.ts';
 
 import type { PartContext } from '../part.ts';
 import type { InspectionRules } from './inspection.ts';

@@ -1,12 +1,14 @@
 /** Compares the other nodes' clocks with the local one, and records when they started to differ. */
 import type { Millis } from '#src/base/ports.ts';
 import type { Monitor } from '#src/cluster/base/monitor.ts';
-import { MAX_SKEW_MS } from '#src/cluster/health/link-watch.ts';
 import { condition } from '#src/conditions/full-catalog.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { PartContext } from '../part.ts';
+
+/** Clocks synchronized by NTP differ by far less, and a heartbeat is never this late. */
+export const MAX_SKEW_MS: Millis = 10_000;
 
 interface ClockDifference {
   readonly node: NodeId;
@@ -23,7 +25,7 @@ function findClockSkew(peers: readonly PeerView[], wall: Millis): readonly Clock
   });
 }
 
-export function createClockWatch({ self, clock, state, nodeName }: PartContext): Monitor {
+export function createClockWatch({ self, clock, state, nodeName }: PartContext): Monitor & { check(): void } {
   /** When each difference was detected, in monotonic ms because the local wall clock may be the wrong one. */
   const since = new Map<NodeId, Millis>();
 
@@ -35,7 +37,7 @@ export function createClockWatch({ self, clock, state, nodeName }: PartContext):
   }
 
   return {
-    follow: check,
+    check,
     warnings: () =>
       check().map(({ node, ahead }) => {
         const found = clock.wall() - (clock.now() - (since.get(node) ?? clock.now()));

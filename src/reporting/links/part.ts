@@ -10,9 +10,20 @@ import { createPortWatch, type PortWatch } from './port-watch.ts';
 
 export function createLinkChecks(context: PartContext): Part<'links'> {
   const ports = wirePortWatch(context);
-  const { start, follow, stop, warnings } = combined([ports ?? {}, createClockWatch(context)]);
-  // The other nodes detect these faults on their own.
-  return { start, follow, stop, localWarnings: warnings, methods: { refresh: async () => ports?.refresh() } };
+  const clocks = createClockWatch(context);
+  const { start, follow, stop, warnings } = combined([ports ?? {}, clocks]);
+  return {
+    start,
+    follow,
+    poll() {
+      ports?.poll();
+      clocks.check();
+    },
+    stop,
+    // The other nodes detect these faults on their own.
+    localWarnings: warnings,
+    methods: { refresh: async () => ports?.refresh() },
+  };
 }
 
 function wirePortWatch(context: PartContext): PortWatch | undefined {

@@ -8,7 +8,7 @@
  */
 import { type Blocked, isBlocked, type Millis, type Probes, pause } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
+import { createTask, type Loop, type NextRound } from '#src/cluster/base/monitor.ts';
 import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeAddress } from '#src/config/model.ts';
@@ -34,6 +34,8 @@ export interface PortWatch extends Loop {
   refresh(): Promise<void>;
   /** Must be called when the heartbeats may show a fault. See cluster/health/link-watch.ts. */
   follow(): void;
+  /** Probes the healthy paths that are due, which need no timer of their own. */
+  poll(): void;
   warnings(): readonly Condition[];
 }
 
@@ -48,11 +50,10 @@ interface Path {
   rejections: number;
 }
 
-/** The other reporting parts wake up at this interval too. */
-const IDLE_INTERVAL_MS: Millis = 5_000;
+/** The interval while a fault is reported. */
+const FAULT_INTERVAL_MS: Millis = 5_000;
 /** The interval while a fault is being confirmed. */
 const CHECK_INTERVAL_MS: Millis = 2_000;
-/** A healthy path is probed in the first check after this time, and no check is needed for another idle interval. */
 const HEALTHY_INTERVAL_MS: Millis = 15_000;
 /** This allows for two retransmissions of the SYN. */
 const TIMEOUT_MS: Millis = 3_500;
@@ -70,7 +71,8 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
   let paths = new Map<string, Path>();
   let warnings = new Map<string, { readonly warning: Condition; readonly link: string }>();
   let firewall: string | undefined;
-  const loop = createLoop(clock, check);
+  const task = createTask(clock, check);
+  let next: NextRound;
   const trouble = { key: '', checks: 0 };
 
   async function probe(path: Path, timeout = TIMEOUT_MS): Promise<void> {
@@ -80,7 +82,7 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
     const result = await deps.connect(local.ip, { host: remote.ip, port: remote.port }, timeout);
     path.probedAt = clock.now();
     path.failures = isBlocked(result) ? path.failures + 1 : 0;
-    if (path.failures === 1) loop.wake(CHECK_INTERVAL_MS);
+    if (path.failures === 1) task.wake(CHECK_INTERVAL_MS);
     if (!isBlocked(result)) path.result = undefined;
     // ICMP errors are rate-limited, so a rejected connection sometimes times out instead.
     else if (result !== 'timed-out' || path.result === undefined) path.result = result;
@@ -103,10 +105,8 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
     else if (age < CHECK_INTERVAL_MS && silentFor < CHECK_INTERVAL_MS) path.rejections++;
   }
 
-  /** Returns whether the healthy paths were due. They are probed together, so that they share a wakeup. */
-  function probeAll(peers: readonly PeerView[]): boolean {
+  function probeAll(peers: readonly PeerView[]): void {
     const known = paths;
-    const isDue = known.values().some(({ probedAt }) => clock.now() - probedAt >= HEALTHY_INTERVAL_MS);
     paths = new Map();
     for (const { id: node, links, incarnation } of peers) {
       for (const [link, { up, silentFor = Infinity }] of links.entries()) {
@@ -124,10 +124,9 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
         countRejections(path, silentFor);
         const age = clock.now() - path.probedAt;
         // Each probe requires a newer heartbeat, so that a dead daemon or a cut cable is not reported as a firewall.
-        if (silentFor < age && (path.failures > 0 || isDue || !known.has(key))) void probe(path);
+        if (silentFor < age && (path.failures > 0 || age >= HEALTHY_INTERVAL_MS)) void probe(path);
       }
     }
-    return isDue || paths.size === 0;
   }
 
   function warningsOf(from: NodeId, blocked: readonly BlockedLink[], peers: readonly PeerView[]) {
@@ -169,10 +168,10 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
     });
   }
 
-  function check(): Millis {
+  function check(): NextRound {
     const all = deps.peers();
     const peers = all.filter(({ state }) => isHeard(state));
-    const isDone = probeAll(peers);
+    probeAll(peers);
     const blocked = [...paths.values()].flatMap(
       ({ node, link, failures, result, rejections }): BlockedLink[] => [
         ...(failures >= FAILURES && result !== undefined ? [{ node, link, result, udp: false }] : []),
@@ -198,13 +197,17 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
       ...(firewall !== undefined && { firewall }),
     });
     const isSuspected = [...paths.values()].some(({ failures, rejections }) => failures + rejections > 0);
-    if (isSuspected || (trouble.checks > 0 && trouble.checks <= FAILURES)) return CHECK_INTERVAL_MS;
-    return IDLE_INTERVAL_MS + (isDone && found.size === 0 ? HEALTHY_INTERVAL_MS : 0);
+    if (isSuspected || (trouble.checks > 0 && trouble.checks <= FAILURES)) next = CHECK_INTERVAL_MS;
+    else next = found.size > 0 ? FAULT_INTERVAL_MS : undefined;
+    return next;
   }
 
   return {
-    ...loop,
-    follow: () => loop.wake(CHECK_INTERVAL_MS),
+    ...task,
+    follow: () => task.wake(CHECK_INTERVAL_MS),
+    poll() {
+      if (next === undefined && check() !== undefined) task.wake(next);
+    },
     async refresh() {
       const tests = [...paths.values()].map(async (path) => {
         for (let attempt = 0; attempt < FAILURES; attempt++) {
@@ -214,7 +217,7 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
         }
       });
       await Promise.all(tests);
-      if (tests.length > 0) check();
+      if (tests.length > 0 && check() !== undefined) task.wake(next);
     },
     warnings: () => [...warnings.values()].map(({ warning }) => warning),
   };

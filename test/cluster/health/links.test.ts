@@ -39,6 +39,15 @@ test('a daemon that is killed every second causes no MTU fault', async () => {
   expect(messages.filter((message) => message.includes('MTU'))).toEqual([]);
 });
 
+test('a link that begins to drop large packets in a quiet cluster is reported', async () => {
+  const world = await runningCluster({ nodes: 2, services, domains });
+  world.network.setMtu(1, 1_500);
+  await world.run(60_000);
+  world.network.setMtu(1, 1_400);
+  const hasFault = () => statusOf(world, 1).conditions?.some(({ code }) => code === 'link.mtu') === true;
+  await world.until('the fault is reported', hasFault, 20 * world.config.heartbeat.keepalive);
+});
+
 const THREE = { nodes: 3, services: [{ name: 'a' }] };
 
 test('all nodes report a node that loses one link, and its recovery', async () => {

@@ -7,6 +7,7 @@ import type { PeerView } from '#src/membership/peer-view.ts';
 import { firewallOf } from '#src/preflight/firewall.ts';
 import { createPortResponder, testPorts } from '#src/reporting/links/port-tests.ts';
 import { createPortWatch } from '#src/reporting/links/port-watch.ts';
+import { POLL_MS } from '#src/reporting/part.ts';
 import { lineOf } from '#src/views/doctor/finding.ts';
 import { healthyPorts, portFindings } from '#src/views/doctor/ports.ts';
 import { decodeHeartbeat, encodeHeartbeat } from '#src/wire/heartbeat-codec.ts';
@@ -58,6 +59,7 @@ describe('the periodic probe', () => {
         await Promise.resolve();
         // The core notifies the reporter while a heartbeat is rejected or reports a blocked port.
         if (state.rejects || sent.get(1)?.blocked) for (const { watch } of nodes) watch.follow();
+        if (clock.now() % POLL_MS === 0) for (const { watch } of nodes) watch.poll();
         clock.advance(1_000);
       }
     }

@@ -49,9 +49,14 @@ export const SYSTEM_QUERIES: Programs = {
   'ip address'({ world, host }) {
     const id = world.hosts.indexOf(host) + 1;
     return JSON.stringify([
-      { ifname: 'eno1', master: 'br0' },
-      { ifname: 'eno2', addr_info: [{ local: `198.51.100.${id}` }] },
-      { ifname: 'br0', linkinfo: { info_kind: 'bridge' }, addr_info: [{ local: `192.0.2.${id}` }] },
+      { ifname: 'eno1', flags: [], master: 'br0', addr_info: [] },
+      { ifname: 'eno2', flags: [], addr_info: [{ local: `198.51.100.${id}`, prefixlen: 24 }] },
+      {
+        ifname: 'br0',
+        flags: [],
+        linkinfo: { info_kind: 'bridge' },
+        addr_info: [{ local: `192.0.2.${id}`, prefixlen: 24 }],
+      },
     ]);
   },
   'ip route': ({ has }) => (has('get') ? '[{"dev":"eno2"}]' : '[{"dst":"default","dev":"br0"}]'),
