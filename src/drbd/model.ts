@@ -14,6 +14,7 @@ import {
   type Host,
   type Log,
   type Millis,
+  pause,
   waitAtMost,
 } from '#src/base/ports.ts';
 import { USUAL_PATH } from '#src/base/usual-path.ts';
@@ -22,8 +23,12 @@ import { readClosing } from './proc.ts';
 
 /** DRBD reports a single change in several lines. */
 const DEBOUNCE_MS: Millis = 20;
-/** On a saturated host, events are collected for as long as the last reading took, up to this limit. */
-const LONGEST_DEBOUNCE_MS: Millis = 500;
+/**
+ * Each reading in a burst of changes also causes ledger writes. The next one therefore waits for a multiple of its duration,
+ * which is noticeable only on a saturated host.
+ */
+const REST_FACTOR = 4;
+const LONGEST_REST_MS: Millis = 500;
 /** Resync progress produces no events. */
 const RESYNC_AGE_MS: Millis = 5_000;
 const RECENT_MS: Millis = 1_000;
@@ -84,12 +89,15 @@ export function createDrbdModel(
     return reading.changes >= change && clock.now() - reading.began < maxAge;
   }
 
+  function restLeft(): Millis {
+    return Math.min(REST_FACTOR * last.took, LONGEST_REST_MS) - (running ? 0 : clock.now() - last.ended);
+  }
+
   function notify(name: string): void {
     const isFirst = pending.size === 0;
     pending.add(name);
     if (!isFirst) return;
-    const pause = Math.min(last.took, LONGEST_DEBOUNCE_MS) - (running ? 0 : clock.now() - last.ended);
-    clock.after(Math.max(DEBOUNCE_MS, pause), () => {
+    clock.after(Math.max(DEBOUNCE_MS, restLeft()), () => {
       const due = [...listeners].filter((one) => pending.has(ALL) || pending.has(one.name));
       pending.clear();
       for (const listener of due) listener.changed();
@@ -185,7 +193,11 @@ export function createDrbdModel(
       if (isDue && running === undefined) void fresh();
       return read(name, progress.size > 0 ? RESYNC_AGE_MS : Infinity);
     },
-    recent: (name) => read(name, RECENT_MS),
+    async recent(name) {
+      const isCovered = [known, running].some((one) => one && covers(one, name, RECENT_MS));
+      if (!isCovered && restLeft() > 0) await pause(clock, restLeft());
+      return read(name, RECENT_MS);
+    },
     fresh: (name) => read(name, 0),
     freshStatus: fresh,
     async freshOrClosing(names) {

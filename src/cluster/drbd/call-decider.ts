@@ -1,5 +1,4 @@
 /** Decides what a call of DRBD's fence-peer handler needs next, in view of the other open calls. */
-
 import type { DrbdResource, DrbdState } from '#src/base/ports.ts';
 import { canTakeOver } from '#src/cluster/fencing/host-rank.ts';
 import type { NodeConfig } from '#src/config/model.ts';

@@ -1,6 +1,5 @@
 /** Executes the decisions about a call of DRBD's fence-peer handler, until the I/O is no longer suspended. */
-
-import type { DrbdResource, Millis } from '#src/base/ports.ts';
+import { type DrbdResource, type Millis, waitAtMost } from '#src/base/ports.ts';
 import { createSharedRuns } from '#src/base/queue.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { isUp } from '#src/drbd/condition.ts';
@@ -58,10 +57,7 @@ export function createCallRunner(deps: CallRunnerDeps): CallRunner {
       if (isDone()) break;
       const { promise: poked, resolve } = Promise.withResolvers<void>();
       call.poke = resolve;
-      await Promise.race([
-        poked,
-        deps.nextChange(call.state === 'held' ? HELD_INTERVAL_MS : FROZEN_INTERVAL_MS),
-      ]);
+      await waitAtMost(clock, call.state === 'held' ? HELD_INTERVAL_MS : FROZEN_INTERVAL_MS, poked);
     }
     if (call.state === 'over') calls.remove(call);
     if (cancel.aborted) return;
@@ -79,8 +75,11 @@ export function createCallRunner(deps: CallRunnerDeps): CallRunner {
   }
 
   async function evaluate(call: DrbdCall): Promise<void> {
+    const { loss } = call;
     const drbd = await deps.drbd.recent(call.note.resource);
     if (cancel.aborted) return;
+    // The reading may predate a call that has arrived in the meantime.
+    if (call.loss !== loss) return evaluate(call);
     // The cluster may have changed while this node was stalled, so no decision is made until its view is confirmed.
     const doubt = membership().stallCheck.confirmed();
     if (doubt !== undefined) return doubt;

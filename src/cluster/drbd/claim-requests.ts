@@ -5,7 +5,6 @@
  *
  * A request excludes its target from the view, so it is withdrawn if the fence fails or is no longer needed.
  */
-
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { DrbdClaim } from '#src/cluster/base/call-schemas.ts';

@@ -6,14 +6,13 @@
  * live node are merged. A false report that the peer is off would let two nodes write. Without proof, the I/O therefore
  * stays suspended, and the status shows why.
  */
-
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { CommandResult, DrbdUseDataCommand } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { DrbdClaim } from '#src/cluster/base/call-schemas.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import { createTask, type Monitor, type NextRound } from '#src/cluster/base/monitor.ts';
-import type { Unready } from '#src/cluster/ledger/prerequisite-records.ts';
+import { PREREQUISITES, type Unready } from '#src/cluster/ledger/prerequisite-records.ts';
 import { isServiceKey } from '#src/cluster/ledger/records.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
@@ -28,6 +27,7 @@ import { createDrbdClaiming } from './claim-requests.ts';
 import { createConnectionTimes } from './connection-times.ts';
 import type { DrbdContext } from './context.ts';
 import { createCopyTracker } from './copy-tracker.ts';
+import { createCopyWarnings } from './copy-warnings.ts';
 import { hasAllData } from './decision.ts';
 import { SAMPLE_MS } from './disk-activity.ts';
 import { type DrbdProof, drbdProof, lastFence, proofKey } from './facts.ts';
@@ -99,9 +99,10 @@ export function createDrbdController(deps: DrbdContext, abort: () => void): Drbd
   const sampling = createTask(clock, sample, SAMPLE_MS);
   let samples = 0;
   let followed: { readonly ledger: Ledger; readonly epoch: Epoch | undefined } | undefined;
+  const copyWarnings = createCopyWarnings(deps, copies);
   const connectionTimes = createConnectionTimes(clock);
   const missed = createMissedCalls({ ...deps, callsOf: calls.of, open: openMissed });
-  const allCopies = createUseAllData({ ...deps, copies, choice: () => choice, lastInSync: inSync.last });
+  const allCopies = createUseAllData({ ...deps, copies, copyWarnings, choice: () => choice, lastInSync: inSync.last });
   const { promotionRefused } = missed;
   const choice: UseData = createUseData({ ...deps, promotionRefused, copies, history: allCopies.history });
   const factsDeps = {
@@ -184,14 +185,14 @@ export function createDrbdController(deps: DrbdContext, abort: () => void): Drbd
    * If DRBD connects to one of them later, that node has booted again.
    */
   async function offFor(resource: string): Promise<readonly string[]> {
-    const seen = await drbd.recent(resource);
-    if (!isUp(seen) || !hasAllData(seen)) return [];
+    const found = await drbd.recent(resource);
+    if (!isUp(found) || !hasAllData(found)) return [];
     if (membership().stallCheck.since !== undefined || !deps.quorum().quorate) return [];
     const off = config().nodes.flatMap((peer) => {
       const key = proofKey(resource, peer.id);
-      const found = currentProof(resource, peer, notes.reportedByThisDaemon(key));
-      if (found === undefined) return [];
-      notes.markReported(key, found.id);
+      const proof = currentProof(resource, peer, notes.reportedByThisDaemon(key));
+      if (proof === undefined) return [];
+      notes.markReported(key, proof.id);
       return [peer.name];
     });
     if (off.length > 0) await calls.save();
@@ -238,7 +239,6 @@ export function createDrbdController(deps: DrbdContext, abort: () => void): Drbd
   }
 
   function follow(): void {
-    followed = { ledger: deps.ledger(), epoch: deps.epoch() };
     copies.follow();
     stalled.follow();
     provenCopies.follow();
@@ -249,13 +249,20 @@ export function createDrbdController(deps: DrbdContext, abort: () => void): Drbd
     if (known().length > 0) sampling.resume();
   }
 
-  /** A takeover changes the record of each service several times, and the records of the copies depend on none of them. */
+  /**
+   * A takeover or a lost link changes the records of the services and their prerequisites once for each device. No copy's
+   * record and no proof depends on them, so the calls notice such a change at their next interval.
+   */
   function ledgerChanged(): void {
-    const isSame =
-      followed !== undefined &&
-      sameEpoch(followed.epoch, deps.epoch()) &&
-      newRecords(followed.ledger, deps.ledger()).every(({ key }) => isServiceKey(key));
-    if (!isSame || deps.overdueAt() !== undefined) follow();
+    const before = followed;
+    followed = { ledger: committedLedger(membership().agreement), epoch: deps.epoch() };
+    const isSameView = before !== undefined && sameEpoch(before.epoch, followed.epoch);
+    const changed = isSameView ? newRecords(before.ledger, followed.ledger).filter(({ key }) => !isServiceKey(key)) : undefined;
+    if (changed?.length !== 0) copyWarnings.follow();
+    const isMinor = changed?.every(({ key }) => key.startsWith(`${PREREQUISITES.prefix}:`));
+    if (isMinor && deps.overdueAt() === undefined) return;
+    follow();
+    for (const call of calls.all()) call.poke();
   }
 
   function unready(): Record<string, Unready> | undefined {
@@ -350,7 +357,7 @@ export function createDrbdController(deps: DrbdContext, abort: () => void): Drbd
     ],
     warnings: () => [
       ...calls.all().flatMap((call) => warningsOfCall(call, deps.self.name)),
-      ...copies.warnings(),
+      ...copyWarnings.warnings(),
       ...missed.warnings(),
       ...disks.warnings(),
     ],

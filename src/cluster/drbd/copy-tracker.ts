@@ -1,7 +1,6 @@
 /**
  * Keeps this node's record of its DRBD copies in the ledger, and applies copy-rules.ts to the services that use them.
  */
-
 import type { DrbdResource, Millis } from '#src/base/ports.ts';
 import { lastPossibleFence } from '#src/cluster/fencing/false-fence.ts';
 import {
@@ -79,7 +78,6 @@ export interface CopyTracker {
   /** Whether this copy may have data that its peers lack. */
   isAhead(resource: string): boolean;
   copiesOf(resource: string): Copies;
-  warnings(): readonly Condition[];
 }
 
 const STORE_MS: Millis = 20_000;
@@ -116,8 +114,6 @@ export function createCopyTracker(deps: DrbdContext, isObsolete: (resource: stri
   const published = deps.publisher.add(COPIES, () =>
     records.size === 0 ? undefined : Object.fromEntries(records),
   );
-
-  const unusable = createCopyWarnings(deps);
 
   function copiesOf(resource: string): Copies {
     const { ledger, activeView } = agreement();
@@ -191,7 +187,6 @@ export function createCopyTracker(deps: DrbdContext, isObsolete: (resource: stri
       lastStates.set(name, replica);
     }
     published.update();
-    unusable.follow();
   }
 
   return {
@@ -288,23 +283,5 @@ export function createCopyTracker(deps: DrbdContext, isObsolete: (resource: stri
     },
     copiesOf,
     isAhead: (resource) => isAhead(copiesOf(resource)),
-    warnings() {
-      const splits = known().flatMap(({ name }) => splitBrain(copiesOf(name)) ?? []);
-      const missing = known().flatMap(({ name: resource, service }) => {
-        const copies = copiesOf(resource);
-        return [copies.own, ...copies.peers]
-          .filter((copy) => isMissing(copies, copy))
-          .map(({ node }) => {
-            const cause = neverCopied(resource, node);
-            return condition('drbd.copy-unusable', { service, node, resource, cause, fault: 'missing' });
-          });
-      });
-      // Only the remedies of these conditions connect such a resource.
-      const causes = [...splits, ...missing];
-      const others = unusable
-        .warnings()
-        .filter(({ resource }) => !causes.some((one) => one.resource === resource));
-      return [...causes, ...others];
-    },
   };
 }

@@ -2,7 +2,6 @@
  * Warns about DRBD copies that could not take over. The members already publish the state of their copies for placement,
  * so every node derives the same warnings from the ledger.
  */
-
 import type { Millis } from '#src/base/ports.ts';
 import { unfenceable } from '#src/cluster/ledger/device-records.ts';
 import { copyRecordOf } from '#src/cluster/ledger/drbd-records.ts';
@@ -14,6 +13,8 @@ import { nameOfNode } from '#src/config/node-names.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { View } from '#src/membership/types.ts';
 import type { DrbdContext } from './context.ts';
+import { isMissing, neverCopied, splitBrain } from './copy-rules.ts';
+import type { CopyTracker } from './copy-tracker.ts';
 
 export interface CopyWarnings {
   /** Call this when the ledger or the view has changed. */
@@ -24,7 +25,7 @@ export interface CopyWarnings {
 /** A copy connects and catches up within this time after a routine restart. */
 const SETTLE_MS: Millis = 15_000;
 
-export function createCopyWarnings({ self, config, ledger, membership, clock }: DrbdContext): CopyWarnings {
+export function createCopyWarnings({ self, config, ledger, membership, clock, known }: DrbdContext, tracker: CopyTracker): CopyWarnings {
   const view = (): View | undefined => membership().agreement.activeView;
   let faults = new Map<string, { readonly at: Millis; readonly since: Millis }>();
 
@@ -78,26 +79,41 @@ export function createCopyWarnings({ self, config, ledger, membership, clock }: 
     return isWaiting ? nodes.find((node) => node.id !== id)?.name : undefined;
   }
 
+  /** Only the remedies of these conditions connect such a resource. */
+  function causes(): readonly Condition[] {
+    const splits = known().flatMap(({ name }) => splitBrain(tracker.copiesOf(name)) ?? []);
+    const missing = known().flatMap(({ name: resource, service }) => {
+      const copies = tracker.copiesOf(resource);
+      const nodes = [copies.own, ...copies.peers].flatMap((copy) => (isMissing(copies, copy) ? copy.node : []));
+      return nodes.map((node) => {
+        const cause = neverCopied(resource, node);
+        return condition('drbd.copy-unusable', { service, node, resource, cause, fault: 'missing' });
+      });
+    });
+    return [...splits, ...missing];
+  }
+
   return {
     follow() {
       const first = { at: clock.now(), since: Math.round(clock.wall()) };
       faults = new Map(find().map(({ key }) => [key, faults.get(key) ?? first]));
     },
-    warnings: () =>
-      (faults.size === 0 ? [] : find()).flatMap((found) => {
+    warnings() {
+      const explained = causes();
+      const others = (faults.size === 0 ? [] : find()).flatMap((found) => {
         const { key, id, ...facts } = found;
         const first = faults.get(key);
         if (first === undefined || clock.now() - first.at < SETTLE_MS || !isShown(found)) return [];
-        const node = nameOfNode(config().nodes, id);
-        return [
-          condition('drbd.copy-unusable', {
-            ...facts,
-            node,
-            blockedPeer: blockedPeer(found),
-            unfenceable: unfenceable(config().nodes, ledger()),
-            since: first.since,
-          }),
-        ];
-      }),
+        if (explained.some(({ resource }) => resource === found.resource)) return [];
+        return condition('drbd.copy-unusable', {
+          ...facts,
+          node: nameOfNode(config().nodes, id),
+          blockedPeer: blockedPeer(found),
+          unfenceable: unfenceable(config().nodes, ledger()),
+          since: first.since,
+        });
+      });
+      return [...explained, ...others];
+    },
   };
 }

@@ -1,5 +1,4 @@
 /** Finds the block devices under a DRBD resource, without any request that a hung disk could block. */
-
 import type { DrbdModel, Files } from '#src/base/ports.ts';
 import { isClosing, isUp } from '#src/drbd/condition.ts';
 import { readProc } from '#src/drbd/proc.ts';

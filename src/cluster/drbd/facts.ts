@@ -1,5 +1,4 @@
 /** Collects the facts for decision.ts from the kernel, the ledger and the peer's power state. */
-
 import type { DrbdState, Millis } from '#src/base/ports.ts';
 import { lastFenceFacts, lastFenceTexts, repeatedFence } from '#src/cluster/ledger/records.ts';
 import { fencesItself, guardsDisks } from '#src/cluster/ledger/watchdog-terms.ts';

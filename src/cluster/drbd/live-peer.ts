@@ -2,7 +2,6 @@
  * Negotiates with a live member that DRBD has lost, so that no node has to be fenced: the peer outdates its copy, and this
  * node continues. If this node is cut off from its clients and the peer is not, the copy is left intact for a takeover.
  */
-
 import { type Millis, pause, waitAtMost } from '#src/base/ports.ts';
 import { canTakeOver, whyUnhealthy } from '#src/cluster/fencing/host-rank.ts';
 import { lacksCarrier } from '#src/cluster/ledger/network-records.ts';

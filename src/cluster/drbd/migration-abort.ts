@@ -7,7 +7,6 @@
  * The target's QEMU has written nothing, so it exits without a flush. DRBD 8.4 starts a new data generation only when a
  * suspended node continues alone. The demoted target stays suspended until it reconnects, so there is no split brain.
  */
-
 import { type Millis, pause } from '#src/base/ports.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';

@@ -2,7 +2,6 @@
  * Detects that DRBD needs a fence although its fence-peer handler has not contacted the daemon, for example because
  * SELinux prevents the handler from running. Only resources in cluster.xml are watched.
  */
-
 import type { Cancel, DrbdResource, Millis } from '#src/base/ports.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';

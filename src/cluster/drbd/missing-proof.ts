@@ -2,7 +2,6 @@
  * Reports the copies that DRBD refuses to promote because nothing proves that the absent peer of a pair is still off, as
  * after a restart of this daemon. The handler's call ends with each failed start, so its own wait is rarely visible.
  */
-
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';

@@ -1,5 +1,4 @@
 /** Proves that a node is off at this moment, which `picket drbd use-data` requires of every disconnected peer. */
-
 import { repeatedFence } from '#src/cluster/ledger/records.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';

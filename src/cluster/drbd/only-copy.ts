@@ -2,7 +2,6 @@
  * Records the local copy of a resource that was created without its peer. Unlike `picket drbd use-data`, this requires no
  * proof that the peer is off, because the peer has no copy that it could use.
  */
-
 import type { CommandResult, DrbdUseDataCommand } from '#src/api/types/commands.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { findNode } from '#src/config/node-names.ts';

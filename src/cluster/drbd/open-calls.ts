@@ -1,5 +1,4 @@
 /** The open calls of DRBD's fence-peer handler. They are saved, so that the next daemon can continue them. */
-
 import type { DrbdPeerHints } from '#src/api/types/commands.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { NodeConfig } from '#src/config/model.ts';

@@ -5,7 +5,6 @@
  * On a hung disk, that command would never return, and would block all other DRBD commands on this host. Such a copy is
  * barred in the ledger instead (stalled-copies.ts), and reported as detached.
  */
-
 import type { DrbdModel, DrbdResource } from '#src/base/ports.ts';
 import type { OutdateResult } from '#src/cluster/base/call-schemas.ts';
 import { isClosing } from '#src/drbd/condition.ts';

@@ -2,7 +2,6 @@
  * Gives up copies whose disk cannot store DRBD's Outdated mark. This node's record in the ledger bars such a copy, and the
  * mark follows as soon as the disk responds.
  */
-
 import { type Millis, pause } from '#src/base/ports.ts';
 import type { ReplicaState } from '#src/config/agent.ts';
 import type { DrbdContext } from './context.ts';

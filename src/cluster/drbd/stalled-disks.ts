@@ -3,7 +3,6 @@
  * migrate as after a disk failure. A hung disk could only be detached by force, after which the kernel panics if a request
  * still completes (drbd_request_endio). Its guests can neither migrate nor be killed, so this node requests its own fence.
  */
-
 import { type Millis, readTextOrEmpty } from '#src/base/ports.ts';
 import { unfenceable } from '#src/cluster/ledger/device-records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';

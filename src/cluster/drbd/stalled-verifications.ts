@@ -2,7 +2,6 @@
  * Ends an online verification that waits for the hung disk of a Secondary. The Primary keeps an extent locked until the peer
  * has read it (got_OVResult). A write to that extent is not sent, and `ko-count` limits only the requests that were sent.
  */
-
 import type { DrbdResource } from '#src/base/ports.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { prerequisiteRecordOf, unreadyBy } from '#src/cluster/ledger/prerequisite-records.ts';

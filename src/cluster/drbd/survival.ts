@@ -2,7 +2,6 @@
  * Keeps the record of survival-rules.ts in a file. The ledger cannot hold it, because a node that has lost its peer and
  * the witness may be reset before it has formed another view.
  */
-
 import { sameJson } from '#src/base/json.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { isWitnessedPair, mayBeWaived, witnessRole } from '#src/cluster/ledger/witness-role.ts';

@@ -3,7 +3,6 @@
  * step: it fences them or records the operator's confirmation, and then chooses this node's copy of every waiting disk.
  * A confirmation also replaces the missing votes.
  */
-
 import type { CommandResult, DrbdUseAllDataCommand } from '#src/api/types/commands.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
 import { result } from '#src/cluster/base/result.ts';
@@ -27,11 +26,13 @@ import { needsEnable } from '#src/resources/rules/service-record.ts';
 import type { DrbdContext } from './context.ts';
 import { isMissing, isPeerMissing } from './copy-rules.ts';
 import type { CopyTracker } from './copy-tracker.ts';
+import type { CopyWarnings } from './copy-warnings.ts';
 import { type CopyHistory, decidingFacts } from './deciding-facts.ts';
 import type { UseData } from './use-data.ts';
 
 interface UseAllDataDeps extends DrbdContext {
   readonly copies: CopyTracker;
+  readonly copyWarnings: CopyWarnings;
   readonly choice: () => UseData;
   readonly lastInSync: (resource: string) => Millis | undefined;
 }
@@ -264,7 +265,7 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
   /** The resources that neither of two members can use. A member is powered off only if status offers that. */
   function uncompared(): readonly string[] {
     const isOffer = (step: Step): boolean => commandLine(step) === commandLine(command());
-    const offers = copies.warnings().filter(({ steps }) => steps.some(isOffer));
+    const offers = deps.copyWarnings.warnings().filter(({ steps }) => steps.some(isOffer));
     const members = membership().agreement.activeView?.members ?? [];
     const isPeerHung = members
       .flatMap(({ id }) => warningsOf(ledger(), id))

@@ -2,7 +2,6 @@
  * An operator's decision to use this node's copy of a resource, although the missing peer may have newer data.
  * The decision is stored in the ledger before DRBD acts on it, so the other copy is never used again without a resync.
  */
-
 import type { CommandResult, DrbdUseDataCommand } from '#src/api/types/commands.ts';
 import { type DrbdConnection, type DrbdResource, type Millis, pause } from '#src/base/ports.ts';
 import { result } from '#src/cluster/base/result.ts';

@@ -122,6 +122,22 @@ test('no caller gets a reading that began before its request or before an event'
   expect(state.probes).toBe(2);
 });
 
+test('the handlers that call after a slow reading share the next one', async () => {
+  const { watch, state, run, block } = followed();
+  const finish = block();
+  await run(100);
+  finish([]);
+  const answers = [];
+  for (const name of NAMES) {
+    await run(10);
+    watch.invalidate(name);
+    answers.push(watch.recent(name));
+  }
+  await run(200);
+  expect(await Promise.all(answers)).toMatchObject(NAMES.map((name) => ({ name })));
+  expect(state.probes).toBe(2);
+});
+
 test('the callers that wait for a blocked reading share its timeout', async () => {
   const { watch, state, block } = followed();
   const finish = block();
