@@ -39,6 +39,7 @@ const PUBLISHED: readonly (keyof Facts)[] = [
   'retries',
   'distrusted',
   'onlyDamage',
+  'drbd',
 ];
 
 export function condition<C extends keyof typeof CORE>(code: C, facts: FactsOf<C>): Condition {

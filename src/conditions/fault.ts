@@ -14,6 +14,8 @@ export interface Facts {
   readonly idle?: boolean | undefined;
   readonly service?: string | undefined;
   readonly resource?: string | undefined;
+  /** The name of the DRBD resource, if `resource` is the ID of one. */
+  readonly drbd?: string | undefined;
   readonly link?: string | undefined;
   /** Label of a fence device. */
   readonly device?: string | undefined;

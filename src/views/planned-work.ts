@@ -119,12 +119,8 @@ function isSideEffect(one: State, { status, conditions, away }: Situation): bool
 function isReplication(one: Condition): boolean {
   return (
     hasCode(one, 'drbd.copy-unusable', 'drbd.disconnected', 'drbd.disk-unusable') ||
-    (hasCode(one, 'resource.degraded') && isDrbd(one))
+    (hasCode(one, 'resource.degraded') && one.drbd !== undefined)
   );
-}
-
-function isDrbd({ resource = '' }: Condition): boolean {
-  return /(?:^|\/)drbd:[^/]*$/.test(resource);
 }
 
 /** A resync is the only state of an unusable copy that has no remedy. */
@@ -143,7 +139,7 @@ function isTransition(one: Condition, { status, conditions }: Situation): boolea
     return isPowerDrill(reboot) && reboot?.failed === null && !hasFailed;
   }
   // `drbdadm adjust` fails if it coincides with a migration, and is retried later. The copy remains usable.
-  if (hasCode(one, 'resource.not-ready') && isDrbd(one))
+  if (hasCode(one, 'resource.not-ready') && one.drbd !== undefined)
     return (
       status.readiness?.nodes.every(({ causes }) => causes.every(({ kind }) => kind !== 'data')) === true
     );

@@ -324,7 +324,7 @@ describe('the cluster', () => {
     'a degraded resource of %s is filed under services',
     (id) => {
       const conditions = [
-        condition('resource.degraded', { service: id, resource: 'drbd:r0', cause: 'no peer' }),
+        condition('resource.degraded', { service: id, resource: 'drbd:r0', drbd: 'r0', cause: 'no peer' }),
       ];
       const status = healthy({ ...CALM, ...reporting(...conditions) });
       expect(clusterFindings(status, [status])).toMatchObject([

@@ -61,6 +61,7 @@ export const Condition = schemaOf<ReportedCondition>()(
     since: optional(time()),
     until: optional(nullable(time('When a wait ends automatically'))),
     idle: optional(flag('The missing node cannot be running a service, so it delays none')),
+    drbd: optional(text('The name of the DRBD resource, if `resource` is the ID of one')),
     distrusted: optional(flag('The fence device reported a live node as off')),
     onlyDamage: optional(flag('No backup run has failed, but a stored backup is damaged or missing')),
     retries: optional(flag('A failed operation is retried at `until`, and may fail again')),

@@ -102,7 +102,13 @@ export function createDrbdController(deps: DrbdContext, abort: () => void): Drbd
   const copyWarnings = createCopyWarnings(deps, copies);
   const connectionTimes = createConnectionTimes(clock);
   const missed = createMissedCalls({ ...deps, callsOf: calls.of, open: openMissed });
-  const allCopies = createUseAllData({ ...deps, copies, copyWarnings, choice: () => choice, lastInSync: inSync.last });
+  const allCopies = createUseAllData({
+    ...deps,
+    copies,
+    copyWarnings,
+    choice: () => choice,
+    lastInSync: inSync.last,
+  });
   const { promotionRefused } = missed;
   const choice: UseData = createUseData({ ...deps, promotionRefused, copies, history: allCopies.history });
   const factsDeps = {
@@ -257,7 +263,9 @@ export function createDrbdController(deps: DrbdContext, abort: () => void): Drbd
     const before = followed;
     followed = { ledger: committedLedger(membership().agreement), epoch: deps.epoch() };
     const isSameView = before !== undefined && sameEpoch(before.epoch, followed.epoch);
-    const changed = isSameView ? newRecords(before.ledger, followed.ledger).filter(({ key }) => !isServiceKey(key)) : undefined;
+    const changed = isSameView
+      ? newRecords(before.ledger, followed.ledger).filter(({ key }) => !isServiceKey(key))
+      : undefined;
     if (changed?.length !== 0) copyWarnings.follow();
     const isMinor = changed?.every(({ key }) => key.startsWith(`${PREREQUISITES.prefix}:`));
     if (isMinor && deps.overdueAt() === undefined) return;

@@ -12,8 +12,6 @@ import {
   type Divergence,
 } from '#src/cluster/ledger/drbd-records.ts';
 import { unopposedBoots } from '#src/cluster/ledger/witness-role.ts';
-import { condition } from '#src/conditions/catalog.ts';
-import type { Condition } from '#src/conditions/types.ts';
 import type { ReplicaState } from '#src/config/agent.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
@@ -28,16 +26,12 @@ import {
   created,
   isAhead,
   isCompared,
-  isMissing,
-  neverCopied,
   observe,
   observeDown,
   pendingMark,
-  splitBrain,
   whyOvertaken,
   whyStale,
 } from './copy-rules.ts';
-import { createCopyWarnings } from './copy-warnings.ts';
 
 export interface CopyTracker {
   /** Call this when a copy, the ledger or the view has changed. */

@@ -25,7 +25,10 @@ export interface CopyWarnings {
 /** A copy connects and catches up within this time after a routine restart. */
 const SETTLE_MS: Millis = 15_000;
 
-export function createCopyWarnings({ self, config, ledger, membership, clock, known }: DrbdContext, tracker: CopyTracker): CopyWarnings {
+export function createCopyWarnings(
+  { self, config, ledger, membership, clock, known }: DrbdContext,
+  tracker: CopyTracker,
+): CopyWarnings {
   const view = (): View | undefined => membership().agreement.activeView;
   let faults = new Map<string, { readonly at: Millis; readonly since: Millis }>();
 
@@ -84,7 +87,9 @@ export function createCopyWarnings({ self, config, ledger, membership, clock, kn
     const splits = known().flatMap(({ name }) => splitBrain(tracker.copiesOf(name)) ?? []);
     const missing = known().flatMap(({ name: resource, service }) => {
       const copies = tracker.copiesOf(resource);
-      const nodes = [copies.own, ...copies.peers].flatMap((copy) => (isMissing(copies, copy) ? copy.node : []));
+      const nodes = [copies.own, ...copies.peers].flatMap((copy) =>
+        isMissing(copies, copy) ? copy.node : [],
+      );
       return nodes.map((node) => {
         const cause = neverCopied(resource, node);
         return condition('drbd.copy-unusable', { service, node, resource, cause, fault: 'missing' });

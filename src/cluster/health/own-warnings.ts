@@ -13,15 +13,12 @@ type Warnings = readonly StoredWarning[];
 
 const CHECK_INTERVAL_MS: Millis = 2_000;
 
-/** Matches the ID of a resource, which may follow the path of its parents. */
-const DRBD = /(?:^|\/)drbd:[^/]*$/;
-
 /**
  * Whether the other members must show this warning about a local resource too. DRBD is excluded, because every node
  * reports its own side of the replication.
  */
 export function isSharedResourceWarning(warning: Condition): boolean {
-  if (hasCode(warning, 'resource.degraded')) return !DRBD.test(warning.resource ?? '');
+  if (hasCode(warning, 'resource.degraded')) return warning.drbd === undefined;
   return hasCode(warning, 'guest.unresponsive', 'guest.lock-held', 'guest.storage-full');
 }
 

@@ -347,8 +347,7 @@ function isReportedOtherwise(
     if (!hasCode(one, 'drbd.disconnected', 'drbd.disk-unusable', 'drbd.io-suspended')) return false;
     if (hasCode(other, 'drbd.copy-unusable', 'drbd.split-brain', 'drbd.resume-failed'))
       return other.resource === one.resource;
-    if (hasCode(other, 'resource.degraded', 'resource.not-ready'))
-      return other.resource?.endsWith(`drbd:${one.resource}`);
+    if (hasCode(other, 'resource.degraded', 'resource.not-ready')) return other.drbd === one.resource;
     return one.isUnreplicated && hasCode(other, 'node.offline', 'node.lost', 'view.missing');
   });
 }

@@ -175,8 +175,7 @@ function symptomOf(warning: Condition, node: string): Pick<Finding, 'symptom' | 
   if (hasCode(warning, 'ping.failed'))
     return { symptom: { kind: 'unreachable', from: node, effect: `${node} cannot reach a ping target` } };
   // A failed disk, which these warnings also report, has a finding of its own.
-  const isDegraded =
-    hasCode(warning, 'resource.degraded') && /(?:^|\/)drbd:[^/]*$/.test(warning.resource ?? '');
+  const isDegraded = hasCode(warning, 'resource.degraded') && warning.drbd !== undefined;
   return isDegraded || hasCode(warning, 'drbd.copy-unusable') ? { isUnreplicated: true } : {};
 }
 
