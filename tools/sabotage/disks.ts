@@ -149,8 +149,8 @@ export const DISKS: readonly Sabotage[] = [
       { file: 'cluster/drbd/proven-off.ts', find: 'const VALID_S = 10;', replace: 'const VALID_S = 1e6;' },
       {
         file: 'cluster/drbd/proven-off.ts',
-        find: 'over: (resource) => attempt(files.remove(path(resource))),',
-        replace: 'over: () => Promise.resolve(),',
+        find: '=> attempt(files.remove(path(resource))),',
+        replace: '=> Promise.resolve(void resource),',
       },
     ],
     seeds: 60,

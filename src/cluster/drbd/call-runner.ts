@@ -14,12 +14,6 @@ interface CallRunnerDeps extends CallDeciderDeps {
   readonly notes: DrbdNotes;
 }
 
-export interface CallRunner {
-  watch(call: DrbdCall): Promise<void>;
-  /** Answers the waiting handlers that the I/O must stay suspended. */
-  freeze(call: DrbdCall, event: 'refuse' | 'impatient'): void;
-}
-
 /** Intervals between checks of a call while a handler is waiting, and afterward. */
 const HELD_INTERVAL_MS: Millis = 1_000;
 const FROZEN_INTERVAL_MS: Millis = 3_000;
@@ -42,7 +36,7 @@ const NEGOTIATING: ReadonlySet<DrbdDecision['kind']> = new Set([
 const RESUME_TRIES = 5;
 const RESUME_PAUSE_MS: Millis = 3_000;
 
-export function createCallRunner(deps: CallRunnerDeps): CallRunner {
+export function createCallRunner(deps: CallRunnerDeps) {
   const { calls, cancel, claiming, clock, copies, livePeer, membership, notes } = deps;
   const decide = createCallDecider(deps);
   // A BMC has too few sessions for a reading per resource.
@@ -201,6 +195,7 @@ export function createCallRunner(deps: CallRunnerDeps): CallRunner {
     calls.emit(call, 'drbd.resume-failed', `could not resume I/O although ${detail} (${problem})`);
   }
 
+  /** Answers the waiting handlers that the I/O must stay suspended. */
   function freeze(call: DrbdCall, event: 'refuse' | 'impatient'): void {
     if (call.state !== 'held') return;
     step(call, event);

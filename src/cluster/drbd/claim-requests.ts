@@ -24,25 +24,7 @@ interface DrbdClaimingDeps extends DrbdContext {
   readonly began: (target: NodeConfig, why?: string) => void;
 }
 
-export interface DrbdClaiming {
-  /**
-   * Requests that the target be fenced, and returns the outcome so far. Must be repeated while I/O is suspended. For
-   * `ready`, see DrbdClaim.
-   */
-  claim(target: NodeConfig, ready: boolean): string;
-  /** Withdraws this node's claim, because no I/O is waiting for it any longer. */
-  withdraw(target: NodeId): void;
-  /** Requests that a fenced node be fenced again. Must be repeated until that fence has begun. */
-  renew(target: NodeConfig): void;
-  /** Requests that this node be fenced, and returns the outcome so far. Must be repeated while I/O is suspended. */
-  yield(cause?: 'hung-disk'): string;
-  /** False for a while after this node's own fence has been refused or has failed. */
-  mayYield(): boolean;
-  /** Fences a member at its own request. */
-  yielded(request: { readonly node: NodeId; readonly cause?: string | undefined }): CommandResult;
-  /** Decides another member's claim, as coordinator. */
-  heard(claim: DrbdClaim): CommandResult;
-}
+export type DrbdClaiming = ReturnType<typeof createDrbdClaiming>;
 
 const REPEAT_MS: Millis = 1_000;
 const LOST = 'DRBD lost its connection to the node, and I/O is suspended until the node is off';
@@ -58,7 +40,7 @@ interface Sent {
   words: string;
 }
 
-export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
+export function createDrbdClaiming(deps: DrbdClaimingDeps) {
   const self = deps.self.id;
   /** The claims of one view. They are all resent to the coordinator of the next view. */
   let claims: { readonly epoch: Epoch; readonly of: DrbdClaims } | undefined;
@@ -116,6 +98,7 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
     });
   }
 
+  /** Decides another member's claim, as coordinator. */
   function heard(claim: DrbdClaim): CommandResult {
     const here = current();
     if (here === undefined) return result('AGAIN', 'the coordinator changed');
@@ -194,17 +177,26 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
   }
 
   return {
-    claim: (target, ready) => repeat(target.id, ready, () => send(target, ready)),
-    withdraw(target) {
+    /**
+     * Requests that the target be fenced, and returns the outcome so far. Must be repeated while I/O is suspended. For
+     * `ready`, see DrbdClaim.
+     */
+    claim: (target: NodeConfig, ready: boolean): string =>
+      repeat(target.id, ready, () => send(target, ready)),
+    /** Withdraws this node's claim, because no I/O is waiting for it any longer. */
+    withdraw(target: NodeId): void {
       if (sent.get(target)?.ready !== true) return;
       sent.delete(target);
       spare(target, [LOST]);
       const claim: DrbdClaim = { asker: self, target, ready: false, isWithdrawn: true };
       if (!deps.membership().agreement.isCoordinator) void deps.forward('drbd-claim', claim);
     },
-    mayYield: () => recentFailure(self) === undefined,
-    yield: (cause) => repeat(self, true, () => sendYield(cause)),
-    yielded(request) {
+    /** False for a while after this node's own fence has been refused or has failed. */
+    mayYield: (): boolean => recentFailure(self) === undefined,
+    /** Requests that this node be fenced, and returns the outcome so far. Must be repeated while I/O is suspended. */
+    yield: (cause?: 'hung-disk'): string => repeat(self, true, () => sendYield(cause)),
+    /** Fences a member at its own request. */
+    yielded(request: { readonly node: NodeId; readonly cause?: string | undefined }): CommandResult {
       const target = deps.config().nodes.find(({ id }) => id === request.node);
       if (target === undefined) return result('NODE', 'the node is not in cluster.xml');
       const failure = hasYielded() ? 'the peer has also requested its own fence' : recentFailure(target.id);
@@ -212,7 +204,8 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
       fence(target, request.cause === 'hung-disk' ? HUNG : YIELDED);
       return result('SUCCESS', 'the fence was requested');
     },
-    renew({ id }) {
+    /** Requests that a fenced node be fenced again. Must be repeated until that fence has begun. */
+    renew({ id }: NodeConfig): void {
       const { agreement } = deps.membership();
       const { since } = nodeRecord(committedLedger(agreement), id);
       const claim: DrbdClaim = { asker: self, target: id, ready: false, outdatedProof: since };

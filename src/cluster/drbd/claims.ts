@@ -14,25 +14,18 @@ export type DrbdVerdict =
   /** There is also a claim against the asker, and the other claimant has priority. */
   | { readonly kind: 'yield' };
 
-export interface DrbdClaims {
-  hear(claim: DrbdClaim): DrbdVerdict;
-  /** Withdraws the decision to fence a node that cannot be fenced. That node's own claims are then considered again. */
-  spare(target: NodeId): void;
-}
+export type DrbdClaims = ReturnType<typeof createDrbdClaims>;
 
 /** How long a claim is valid. It is repeated every second until it is withdrawn. */
 const FRESH_MS: Millis = 5_000;
 
-export function createDrbdClaims(
-  now: () => Millis,
-  hasPriority: (one: NodeId, other: NodeId) => boolean,
-): DrbdClaims {
+export function createDrbdClaims(now: () => Millis, hasPriority: (one: NodeId, other: NodeId) => boolean) {
   const receivedAt = new Map<string, Millis>();
   const doomed = new Map<NodeId, NodeId>();
   const key = (asker: NodeId, target: NodeId): string => `${asker}>${target}`;
 
   return {
-    hear({ asker, target, ready }) {
+    hear({ asker, target, ready }: DrbdClaim): DrbdVerdict {
       receivedAt.set(key(asker, target), now());
       // A node that is about to be fenced must not cause another node to be fenced.
       if (doomed.has(asker)) return { kind: 'yield' };
@@ -44,6 +37,7 @@ export function createDrbdClaims(
       doomed.set(target, doomed.get(target) ?? asker);
       return { kind: 'fence' };
     },
-    spare: (target) => void doomed.delete(target),
+    /** Withdraws the decision to fence a node that cannot be fenced. That node's own claims are then considered again. */
+    spare: (target: NodeId): void => void doomed.delete(target),
   };
 }

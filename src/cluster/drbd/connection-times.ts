@@ -5,16 +5,10 @@
 import type { Clock, Millis } from '#src/base/ports.ts';
 import type { ReplicaState } from '#src/config/agent.ts';
 
-export interface ConnectionTimes {
-  observe(resource: string, replica: ReplicaState | undefined): void;
-  /** Monotonic ms by connection name. Undefined if the resource was never seen with several peers. */
-  of(resource: string): ReadonlyMap<string, Millis> | undefined;
-}
-
-export function createConnectionTimes(clock: Pick<Clock, 'now'>): ConnectionTimes {
+export function createConnectionTimes(clock: Pick<Clock, 'now'>) {
   const all = new Map<string, { readonly current: readonly string[]; readonly times: Map<string, Millis> }>();
   return {
-    observe(resource, replica) {
+    observe(resource: string, replica: ReplicaState | undefined): void {
       const before = all.get(resource);
       if (before === undefined && replica?.connectedTo === undefined) return;
       // A peer may have been removed, and the remaining connection is then not named.
@@ -24,6 +18,7 @@ export function createConnectionTimes(clock: Pick<Clock, 'now'>): ConnectionTime
       for (const name of current) if (before?.current.includes(name) !== true) times.set(name, clock.now());
       all.set(resource, { current, times });
     },
-    of: (resource) => all.get(resource)?.times,
+    /** Monotonic ms by connection name. Undefined if the resource was never seen with several peers. */
+    of: (resource: string): ReadonlyMap<string, Millis> | undefined => all.get(resource)?.times,
   };
 }

@@ -7,9 +7,7 @@
  * stays suspended, and the status shows why.
  */
 import type { HandlersOf } from '#src/api/operations.ts';
-import type { CommandResult, DrbdUseDataCommand } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/base/ports.ts';
-import type { DrbdClaim } from '#src/cluster/base/call-schemas.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import { createTask, type Monitor, type NextRound } from '#src/cluster/base/monitor.ts';
 import { PREREQUISITES, type Unready } from '#src/cluster/ledger/prerequisite-records.ts';
@@ -62,16 +60,9 @@ export interface DrbdController
   copiesChanged(): void;
   /** Why each service cannot run on this node. Undefined without DRBD resources, and until all have been checked. */
   unready(): Record<string, Unready> | undefined;
-  /** Executes an operator's decision that another member has forwarded. */
-  decided(command: DrbdUseDataCommand): Promise<CommandResult>;
-  /** Decides another member's claim, as coordinator. */
-  claimed(claim: DrbdClaim): CommandResult;
-  /** Outdates local copies at the request of their Primary. */
-  readonly outdate: CallHandlers['drbd-outdate'];
-  readonly discardIncoming: CallHandlers['discard-incoming'];
-  readonly cutOff: DrbdContext['cutOff'];
-  /** Fences a member that yields. */
-  readonly yielded: CallHandlers['drbd-yield'];
+  readonly handlers: CallHandlers<
+    'drbd-use-data' | 'drbd-claim' | 'drbd-outdate' | 'drbd-yield' | 'discard-incoming' | 'cut-off'
+  >;
   hasStalledDisk(): boolean;
   /** The calls that wait for a fence. */
   waits(): readonly Condition[];
@@ -352,12 +343,14 @@ export function createDrbdController(deps: DrbdContext, abort: () => void): Drbd
     },
     copiesChanged: follow,
     unready,
-    decided: (command) => choice.decide([command.resource], command),
-    claimed: (claim) => claiming.heard(claim),
-    outdate,
-    discardIncoming: migrations.discard,
-    cutOff: deps.cutOff,
-    yielded: (request) => claiming.yielded(request),
+    handlers: {
+      'drbd-use-data': (command) => choice.decide([command.resource], command),
+      'drbd-claim': claiming.heard,
+      'drbd-outdate': outdate,
+      'drbd-yield': claiming.yielded,
+      'discard-incoming': migrations.discard,
+      'cut-off': async () => ({ sign: await deps.cutOff() }),
+    },
     hasStalledDisk: () => known().some(({ name }) => isStalled(name)),
     waits: () => [
       ...drbdWaits(calls.all(), deps.self.name, calls.nameOf),

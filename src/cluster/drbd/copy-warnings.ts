@@ -16,11 +16,7 @@ import type { DrbdContext } from './context.ts';
 import { isMissing, neverCopied, splitBrain } from './copy-rules.ts';
 import type { CopyTracker } from './copy-tracker.ts';
 
-export interface CopyWarnings {
-  /** Call this when the ledger or the view has changed. */
-  follow(): void;
-  warnings(): readonly Condition[];
-}
+export type CopyWarnings = ReturnType<typeof createCopyWarnings>;
 
 /** A copy connects and catches up within this time after a routine restart. */
 const SETTLE_MS: Millis = 15_000;
@@ -28,7 +24,7 @@ const SETTLE_MS: Millis = 15_000;
 export function createCopyWarnings(
   { self, config, ledger, membership, clock, known }: DrbdContext,
   tracker: CopyTracker,
-): CopyWarnings {
+) {
   const view = (): View | undefined => membership().agreement.activeView;
   let faults = new Map<string, { readonly at: Millis; readonly since: Millis }>();
 
@@ -99,11 +95,12 @@ export function createCopyWarnings(
   }
 
   return {
-    follow() {
+    /** Call this when the ledger or the view has changed. */
+    follow(): void {
       const first = { at: clock.now(), since: Math.round(clock.wall()) };
       faults = new Map(find().map(({ key }) => [key, faults.get(key) ?? first]));
     },
-    warnings() {
+    warnings(): readonly Condition[] {
       const explained = causes();
       const others = (faults.size === 0 ? [] : find()).flatMap((found) => {
         const { key, id, ...facts } = found;

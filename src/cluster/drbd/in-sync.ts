@@ -5,23 +5,15 @@
 import { type Millis, readText } from '#src/base/ports.ts';
 import type { DrbdContext } from './context.ts';
 
-export interface InSync {
-  load(): Promise<void>;
-  /** Records the resources that are in sync now. Never rejects. */
-  save(): Promise<void>;
-  /** Wall-clock ms, at most a minute early; undefined if the resource was never seen in sync. */
-  last(resource: string): Millis | undefined;
-}
-
 const FORMAT = 1;
 
-export function createInSync({ files, inSyncPath: file, known, clock, log }: DrbdContext): InSync {
+export function createInSync({ files, inSyncPath: file, known, clock, log }: DrbdContext) {
   const times = new Map<string, Millis>();
   const inSync = (): readonly string[] => known().flatMap(({ ready, name }) => (ready ? name : []));
   let isSaving = false;
 
   return {
-    async load() {
+    async load(): Promise<void> {
       try {
         const text = file === undefined ? undefined : await readText(files, file);
         const stored = JSON.parse(text ?? '{}') as { readonly inSync?: object };
@@ -31,7 +23,8 @@ export function createInSync({ files, inSyncPath: file, known, clock, log }: Drb
         log.warn({ file, error: String(error) }, 'cannot read the last DRBD sync times');
       }
     },
-    async save() {
+    /** Records the resources that are in sync now. Never rejects. */
+    async save(): Promise<void> {
       if (file === undefined || isSaving || inSync().length === 0) return;
       for (const resource of inSync()) times.set(resource, clock.wall());
       const text = JSON.stringify({ format: FORMAT, inSync: Object.fromEntries(times) });
@@ -43,6 +36,8 @@ export function createInSync({ files, inSyncPath: file, known, clock, log }: Drb
         );
       isSaving = false;
     },
-    last: (resource) => (inSync().includes(resource) ? clock.wall() : times.get(resource)),
+    /** Wall-clock ms, at most a minute early; undefined if the resource was never seen in sync. */
+    last: (resource: string): Millis | undefined =>
+      inSync().includes(resource) ? clock.wall() : times.get(resource),
   };
 }

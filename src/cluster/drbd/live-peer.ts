@@ -25,12 +25,7 @@ interface LivePeerDeps extends DrbdContext {
   readonly probeStateDisk: () => Promise<void>;
 }
 
-export interface LivePeer {
-  /** The result of the negotiation so far. Undefined if the call cannot be settled by outdating. */
-  copyOf(call: DrbdCall, isPrimary: boolean): PeerCopy | undefined;
-  /** Continues the negotiation, and pokes the call when there is a result. Must be repeated until the call is settled. */
-  negotiate(call: DrbdCall, peer: NodeConfig, isPrimary: boolean): void;
-}
+export type LivePeer = ReturnType<typeof createLivePeer>;
 
 /**
  * The time from a loss to the first request. With `ping-int 2`, all resources have detected the loss by then, and a lost carrier
@@ -60,7 +55,7 @@ interface Negotiation {
   endedAt: Millis;
 }
 
-export function createLivePeer(deps: LivePeerDeps): LivePeer {
+export function createLivePeer(deps: LivePeerDeps) {
   const { clock, config, self } = deps;
   const negotiations = new Map<NodeId, Negotiation>();
 
@@ -150,7 +145,8 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
   }
 
   return {
-    copyOf(call, isPrimary) {
+    /** The result of the negotiation so far. Undefined if the call cannot be settled by outdating. */
+    copyOf(call: DrbdCall, isPrimary: boolean): PeerCopy | undefined {
       if (!applies(call, isPrimary)) return undefined;
       if (call.reply === undefined) return { state: 'pending', why: 'is being asked to outdate its copy' };
       const { state, why, since, isStalled } = call.reply;
@@ -162,7 +158,8 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
         why: state === 'outdated' ? `${why}, which is not in the ledger yet` : why,
       };
     },
-    negotiate(call, { id }, isPrimary) {
+    /** Continues the negotiation, and pokes the call when there is a result. Must be repeated until the call is settled. */
+    negotiate(call: DrbdCall, { id }: NodeConfig, isPrimary: boolean): void {
       if (!applies(call, isPrimary) || !needsReply(call)) return;
       const negotiation = negotiations.getOrInsertComputed(id, () => ({
         calls: new Map(),

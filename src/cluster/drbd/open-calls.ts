@@ -8,35 +8,21 @@ import { proofKey } from './facts.ts';
 import type { DrbdNote, DrbdNotes } from './notes.ts';
 import { findDrbdPeer } from './peer.ts';
 
-export interface OpenCalls {
-  all(): readonly DrbdCall[];
-  /** The calls for the resource that are not over. */
-  of(resource: string): readonly DrbdCall[];
-  has(note: DrbdNote): boolean;
-  /** Returns the open call for the note, or a new one in that state. */
-  take(note: DrbdNote, state: 'held' | 'frozen'): DrbdCall;
-  remove(call: DrbdCall): void;
-  /** Call this when DRBD has lost the peer again. */
-  begin(call: DrbdCall): void;
-  /** The findings about one loss do not apply to the next one. */
-  discardFindings(call: DrbdCall, peer: NodeConfig): void;
-  peerOf(hints: DrbdPeerHints): NodeConfig | { readonly problem: string };
-  nameOf(call: DrbdCall): string;
-  emit(call: DrbdCall, name: EventFields['name'], text: string): void;
-  save(): Promise<void>;
-}
+export type OpenCalls = ReturnType<typeof createOpenCalls>;
 
-export function createOpenCalls(deps: DrbdContext, notes: DrbdNotes): OpenCalls {
+export function createOpenCalls(deps: DrbdContext, notes: DrbdNotes) {
   const { clock, config, membership } = deps;
   const calls = new Map<string, DrbdCall>();
 
-  const peerOf: OpenCalls['peerOf'] = (hints) => findDrbdPeer(config().nodes, deps.self.id, hints);
+  const peerOf = (hints: DrbdPeerHints): ReturnType<typeof findDrbdPeer> =>
+    findDrbdPeer(config().nodes, deps.self.id, hints);
 
   function nameOf({ note }: DrbdCall): string {
     const peer = peerOf(note);
     return 'problem' in peer ? note.names.join(', ') || note.address || 'its peer' : peer.name;
   }
 
+  /** The findings about one loss do not apply to the next one. */
   function discardFindings(call: DrbdCall, peer: NodeConfig): void {
     call.proof = undefined;
     call.power = undefined;
@@ -48,21 +34,24 @@ export function createOpenCalls(deps: DrbdContext, notes: DrbdNotes): OpenCalls 
   }
 
   return {
-    all: () => [...calls.values()],
-    of: (resource) =>
+    all: (): readonly DrbdCall[] => [...calls.values()],
+    /** The calls for the resource that are not over. */
+    of: (resource: string): readonly DrbdCall[] =>
       [...calls.values()].filter(({ note, state }) => note.resource === resource && state !== 'over'),
-    has: (note) => calls.has(drbdCallKey(note)),
-    take(note, state) {
+    has: (note: DrbdNote): boolean => calls.has(drbdCallKey(note)),
+    /** Returns the open call for the note, or a new one in that state. */
+    take(note: DrbdNote, state: 'held' | 'frozen'): DrbdCall {
       const known = calls.get(drbdCallKey(note));
       if (known !== undefined && known.state !== 'over') return known;
       const call = newDrbdCall(note, clock, state);
       calls.set(drbdCallKey(note), call);
       return call;
     },
-    remove(call) {
+    remove(call: DrbdCall): void {
       if (calls.get(drbdCallKey(call.note)) === call) calls.delete(drbdCallKey(call.note));
     },
-    begin(call) {
+    /** Call this when DRBD has lost the peer again. */
+    begin(call: DrbdCall): void {
       const peer = peerOf(call.note);
       if ('problem' in peer) return;
       discardFindings(call, peer);
@@ -71,11 +60,11 @@ export function createOpenCalls(deps: DrbdContext, notes: DrbdNotes): OpenCalls 
     discardFindings,
     peerOf,
     nameOf,
-    emit(call, name, text) {
+    emit(call: DrbdCall, name: EventFields['name'], text: string): void {
       const data = { resource: call.note.resource, why: call.decision?.why ?? '' };
       deps.emit({ name, node: nameOf(call), message: `DRBD ${call.note.resource} ${text}`, data });
     },
-    async save() {
+    async save(): Promise<void> {
       // The next daemon detects the missed calls itself.
       const open = [...calls.values()].filter(({ state, isMissed }) => state !== 'over' && !isMissed);
       await notes.write(open.map(({ note }) => note));

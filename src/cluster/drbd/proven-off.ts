@@ -4,12 +4,7 @@
  */
 import { type Files, HostError, type Log } from '#src/base/ports.ts';
 
-export interface ProvenOff {
-  /** Writes the peers that are currently confirmed off for the resource, if any. Never rejects. */
-  notify(resource: string): Promise<void>;
-  /** Removes the notice. Never rejects. */
-  over(resource: string): Promise<void>;
-}
+export type ProvenOff = ReturnType<typeof createProvenOff>;
 
 export interface ProvenOffDeps {
   readonly files: Files;
@@ -26,7 +21,7 @@ export interface ProvenOffDeps {
 const VALID_S = 10;
 const UPTIME = '/proc/uptime';
 
-export function createProvenOff({ files, runDirectory, names, log }: ProvenOffDeps): ProvenOff {
+export function createProvenOff({ files, runDirectory, names, log }: ProvenOffDeps) {
   const path = (resource: string): string => `${runDirectory}/drbd-off-${resource}`;
 
   async function attempt(work: Promise<void>): Promise<void> {
@@ -51,7 +46,9 @@ export function createProvenOff({ files, runDirectory, names, log }: ProvenOffDe
   }
 
   return {
-    notify: (resource) => attempt(write(resource)),
-    over: (resource) => attempt(files.remove(path(resource))),
+    /** Writes the peers that are currently confirmed off for the resource, if any. Never rejects. */
+    notify: (resource: string): Promise<void> => attempt(write(resource)),
+    /** Removes the notice. Never rejects. */
+    over: (resource: string): Promise<void> => attempt(files.remove(path(resource))),
   };
 }

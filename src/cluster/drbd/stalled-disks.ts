@@ -28,23 +28,12 @@ import { createStackReader } from './disk-stacks.ts';
 import { mayDetach, resetObstacle, type StallFacts } from './stall-rules.ts';
 import { endStalledVerifications } from './stalled-verifications.ts';
 
-export interface StalledDisks {
-  /** Must be called every SAMPLE_MS. */
-  sample(): Promise<void>;
-  stallOf(resource: string): Stall | undefined;
-  warnings(): readonly Condition[];
-}
-
 /** SCSI and NVMe time out a command after 30 s, and the reset of a controller can take another minute. */
 const RESET_AFTER_MS: Millis = 120_000;
 /** The time for the peer to publish a stall of its own, which may have the same cause. */
 const PEER_REPORT_MS: Millis = 15_000;
 
-export function createStalledDisks(
-  deps: DrbdContext,
-  copies: CopyTracker,
-  claiming: DrbdClaiming,
-): StalledDisks {
+export function createStalledDisks(deps: DrbdContext, copies: CopyTracker, claiming: DrbdClaiming) {
   const { self, drbd, files, known, cancel } = deps;
   let activities: Activities = new Map();
   let readStacks: ReturnType<typeof createStackReader> | undefined;
@@ -109,6 +98,7 @@ export function createStalledDisks(
     isDetaching = false;
   }
 
+  /** Must be called every SAMPLE_MS. */
   async function sample(): Promise<void> {
     const diskstats = known().length === 0 ? '' : await readTextOrEmpty(files, '/proc/diskstats');
     activities = sampleDisks(diskstats, activities);
@@ -152,8 +142,8 @@ export function createStalledDisks(
 
   return {
     sample,
-    stallOf: (resource) => stalls.get(resource),
-    warnings() {
+    stallOf: (resource: string): Stall | undefined => stalls.get(resource),
+    warnings(): readonly Condition[] {
       const { hung, slow } = Object.groupBy([...stalls.values(), ...detached.values()], ({ fault }) => fault);
       const isDetached = detached.size > 0;
       return [

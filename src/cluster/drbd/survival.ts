@@ -22,18 +22,7 @@ import {
   type SurvivalFacts,
 } from './survival-rules.ts';
 
-export interface SurvivalKeeper {
-  load(): Promise<void>;
-  /** Call this after a change of a copy, the ledger or the peer's silence. Must be repeated until it returns true. */
-  follow(): boolean;
-  /** The resources whose local copy has every acknowledged write, even if DRBD reports only Consistent. */
-  proven(): readonly string[];
-  /**
-   * Whether the peer may have continued alone without the witness. Undefined while a peer that had power may still join,
-   * or may be running services. Call this before a fence changes its power state.
-   */
-  mayBeOutlived(): Promise<boolean | undefined>;
-}
+export type SurvivalKeeper = ReturnType<typeof createSurvivalKeeper>;
 
 const NAME = 'picket-survival';
 const FORMAT = 1;
@@ -42,7 +31,7 @@ export function silenceLimit({ heartbeat }: ClusterConfig): Millis {
   return (MISSED_KEEPALIVES + 1) * heartbeat.keepalive;
 }
 
-export function createSurvivalKeeper(deps: DrbdContext, tracker: CopyTracker): SurvivalKeeper {
+export function createSurvivalKeeper(deps: DrbdContext, tracker: CopyTracker) {
   const { self, boot, clock, config, membership, known, files, survivalPath: path } = deps;
   const role = (): SurvivalFacts['role'] => witnessRole(deps.ledger());
   const peerId = (): NodeId => partnerOf(config().nodes, self.id)?.id ?? self.id;
@@ -105,7 +94,7 @@ export function createSurvivalKeeper(deps: DrbdContext, tracker: CopyTracker): S
   }
 
   return {
-    async load() {
+    async load(): Promise<void> {
       // Without a readable record, an operator decides.
       const bytes = path === undefined ? undefined : await files.read(path).catch(() => undefined);
       const found = bytes && readStored(NAME, FORMAT, bytes);
@@ -113,7 +102,8 @@ export function createSurvivalKeeper(deps: DrbdContext, tracker: CopyTracker): S
       stored = record;
       isLoaded = true;
     },
-    follow() {
+    /** Call this after a change of a copy, the ledger or the peer's silence. Must be repeated until it returns true. */
+    follow(): boolean {
       if (!isLoaded) return true;
       update([]);
       const mayOutlive = known().length > 0 && peerId() !== self.id && peerState() !== 'present';
@@ -125,13 +115,18 @@ export function createSurvivalKeeper(deps: DrbdContext, tracker: CopyTracker): S
       if (isDiskless && !isQuerying) void checkDiskless();
       return false;
     },
-    proven() {
+    /** The resources whose local copy has every acknowledged write, even if DRBD reports only Consistent. */
+    proven(): readonly string[] {
       const view = membership().agreement.activeView;
       if (view === undefined || record === undefined) return [];
       const peer = deps.formerHolders(view.epoch).find(({ node }) => node === peerId());
       return provenCopies(record, { role: role(), boot }, peer?.epoch);
     },
-    async mayBeOutlived() {
+    /**
+     * Whether the peer may have continued alone without the witness. Undefined while a peer that had power may still join,
+     * or may be running services. Call this before a fence changes its power state.
+     */
+    async mayBeOutlived(): Promise<boolean | undefined> {
       const peer = partnerOf(config().nodes, self.id);
       if (peer === undefined || !mayBeWaived(role(), boot) || known().length === 0) return false;
       if (!hasOutlivedPeer(record, role())) return true;

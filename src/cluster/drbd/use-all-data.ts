@@ -37,19 +37,12 @@ interface UseAllDataDeps extends DrbdContext {
   readonly lastInSync: (resource: string) => Millis | undefined;
 }
 
-export interface UseAllData {
-  decide(command: DrbdUseAllDataCommand): Promise<CommandResult>;
-  /** See UseDataDeps.history. */
-  history(resource: string): string;
-  waits(): readonly Condition[];
-}
-
 /** How long the devices may take to come up once this node has quorum, or to detect the loss of their peer. */
 const SETTLE_MS: Millis = 60_000;
 const POLL_MS: Millis = 250;
 const RISK = 'Otherwise both nodes could start the services';
 
-export function createUseAllData(deps: UseAllDataDeps): UseAllData {
+export function createUseAllData(deps: UseAllDataDeps) {
   const { self, config, membership, copies, clock, ledger } = deps;
   const startedAt = clock.now();
 
@@ -390,5 +383,5 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     return { ...chosen, message: `${chosen.message}${rest}` };
   }
 
-  return { decide, waits, history: (resource) => decidingFacts([historyOf(resource)]) };
+  return { decide, waits, history: (resource: string): string => decidingFacts([historyOf(resource)]) };
 }

@@ -47,13 +47,8 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
       const checked = await parts.local.control(service, 'check-cancel');
       return { objection: checked.ok ? undefined : checked.reason };
     },
-    'discard-incoming': drbd.discardIncoming,
     'disk-users': ({ maxAge }) => parts.disks.answer(maxAge),
-    'drbd-claim': drbd.claimed,
-    'drbd-use-data': drbd.decided,
-    'drbd-outdate': drbd.outdate,
-    'cut-off': async () => ({ sign: await drbd.cutOff() }),
-    'drbd-yield': drbd.yielded,
+    ...drbd.handlers,
     'drbd-state': guard(async () => {
       const found = await parts.node.drbd.freshStatus();
       return 'problem' in found ? { problem: found.problem } : { resources: found };

@@ -83,7 +83,11 @@ test('a stale copy neither claims a fence nor resumes if an older peer admits it
   expect([losses(pair), hasDiverged(pair, 1)]).toEqual([[0, 0], false]);
   expect(JSON.stringify(statusOf(pair.world, 1).waits)).toContain('node2 may have newer data');
   // An earlier release on the stale node would send this claim.
-  expect(pair.world.host(2).daemon?.drbd.claimed({ asker: 1, target: 2, ready: true }).code).toBe('FAIL');
+  expect(
+    await pair.world
+      .host(2)
+      .daemon?.drbd.handlers['drbd-claim']({ asker: 1, target: 2, ready: true }, {} as never),
+  ).toMatchObject({ code: 'FAIL' });
 });
 
 test('no stale copy is used if the peer has died since the takeover, until an operator chooses it', async () => {
