@@ -258,10 +258,11 @@ export function createHostWatch(deps: PartContext): HostWatch {
 
   /** The core follows DRBD's events, so only a command shows that DRBD's commands are blocked or broken. */
   async function probeDrbd(): Promise<void> {
-    if (clock.now() < drbdProbeDue || drbdResourcesOf(config().services).length === 0) return;
+    if (clock.now() < drbdProbeDue) return;
     drbdProbeDue = clock.now() + MINUTE;
-    const hasFailed = (facts: DrbdFacts = {}): boolean => 'problem' in (facts.drbd ?? []);
-    if (hasFailed(drbd.latest()) || hasFailed(await readDrbd())) await drbd.run(false);
+    const last = drbd.latest()?.drbd ?? [];
+    if (!('problem' in last) && last.length + drbdResourcesOf(config().services).length === 0) return;
+    if ('problem' in last || 'problem' in ((await readDrbd()).drbd ?? [])) await drbd.run(false);
   }
 
   async function poll(): Promise<void> {
