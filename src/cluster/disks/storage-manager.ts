@@ -1,13 +1,15 @@
 /** Connects the watch of the guests' storage to the node: its disks, its ledger and its agents. */
+
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Monitor } from '#src/cluster/base/monitor.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { inMaintenance } from '#src/cluster/ledger/directive-records.ts';
-import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
+import { unchecked } from '#src/cluster/ledger/fitness-records.ts';
 import type { StorageFault } from '#src/cluster/ledger/health-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { storageWarnings } from '#src/cluster/ledger/storage-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
+import type { Fault } from '#src/conditions/fault.ts';
 import type { Agent, AgentRegistry } from '#src/config/agent.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { lostAmong } from '#src/membership/ledger.ts';
@@ -23,7 +25,7 @@ export interface StorageManagerDeps extends Pick<NodeContext, 'clock' | 'config'
   readonly users: () => readonly DiskUser[];
   readonly storageChanged: () => void;
   /** Receives the findings about a guest whose storage could not be tested. */
-  readonly storageChecked: (guest: string, findings: readonly FitnessFinding[]) => void;
+  readonly storageChecked: (guest: string, findings: readonly Fault[]) => void;
 }
 
 export interface StorageManager extends Monitor {
@@ -116,7 +118,7 @@ export function createStorageManager(deps: StorageManagerDeps): StorageManager {
   };
 }
 
-function untested(name: string): FitnessFinding {
+function untested(name: string): Fault {
   const fix = 'verify that this host can start processes, and that dd is installed';
-  return { prevents: 'start', unknown: true, cause: `the test read of ${name} did not run`, fix, steps: [] };
+  return unchecked(`the test read of ${name} did not run`, fix);
 }

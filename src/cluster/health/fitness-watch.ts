@@ -29,11 +29,6 @@ export interface FitnessWatchDeps
   readonly redact: (text: string) => string;
 }
 
-interface UnfitGuest {
-  readonly guest: string;
-  readonly findings: readonly FitnessFinding[];
-}
-
 const INTERVAL_MS: Millis = 20_000;
 /** A change must be seen twice, because a package upgrade removes files for a moment. */
 const CONFIRM_MS: Millis = 3_000;
@@ -42,13 +37,7 @@ const LONGEST_INTERVAL_MS: Millis = 10 * 60_000;
 const NAMES_SHOWN = 3;
 /** A single timeout may only mean that the host was busy, or that the reporter was restarting. */
 const TOLERATED_TIMEOUTS = 1;
-const TIMED_OUT: FitnessFinding = {
-  prevents: 'start',
-  cause: 'the checks of this host keep timing out',
-  fix: 'find the cause with picket doctor',
-  steps: [],
-  unknown: true,
-};
+const TIMED_OUT = unchecked('the checks of this host keep timing out', 'find the cause with picket doctor');
 const OFF = unchecked('the host checks are not running');
 
 export type FitnessWatch = ReturnType<typeof createFitnessWatch>;
@@ -56,8 +45,8 @@ export type FitnessWatch = ReturnType<typeof createFitnessWatch>;
 export function createFitnessWatch(deps: FitnessWatchDeps) {
   const { self, boot, clock } = deps;
   const node = deps.nodeName(self);
-  const storage = new Map<string, UnfitGuest>();
-  let standby: readonly UnfitGuest[] = [];
+  const storage = new Map<string, readonly Fault[]>();
+  let standby = new Map<string, readonly Fault[]>();
   /** The number of consecutive checks without an answer. */
   let unanswered = 0;
   let seen: readonly Fault[] | undefined;
@@ -72,33 +61,44 @@ export function createFitnessWatch(deps: FitnessWatchDeps) {
   const published = deps.publisher.add(FITNESS, () => record);
 
   /** The findings are displayed on every node, where "this host" would be ambiguous. */
-  function named(finding: FitnessFinding): FitnessFinding {
-    const text = (one: string): string => deps.redact(one).replaceAll(/\b(?:this|that) host\b/g, node);
-    const steps = finding.steps.map((step) => ({ ...step, on: node }));
-    return { ...finding, cause: text(finding.cause), fix: text(finding.fix), steps };
+  function findingOf({ stops, text, fix = '', steps = [], unknown }: Fault): FitnessFinding {
+    const named = (one: string): string => deps.redact(one).replaceAll(/\b(?:this|that) host\b/g, node);
+    return {
+      prevents: stops === 'migration' ? stops : 'start',
+      cause: named(text),
+      fix: named(fix),
+      steps: steps.map((step) => ({ ...step, on: node })),
+      ...(unknown && { unknown }),
+    };
   }
 
-  function ofServices(
-    unmet = confirmed ?? [],
-  ): readonly (readonly [service: string, finding: FitnessFinding])[] {
-    return unmet.map(({ service = '', text, fix = '', steps = [] }) => [
-      service,
-      named({ prevents: 'start', cause: text, fix, steps }),
-    ]);
+  /** The `resource` of each fault is the name of its guest. */
+  function ofGuests(): readonly Fault[] {
+    return [...standby, ...storage].flatMap(([resource, faults]) =>
+      faults.map((one) => ({ ...one, resource })),
+    );
   }
 
   function recordOf(config: ClusterConfig, unmet: readonly Fault[], isOff: boolean): FitnessRecord {
     const kept = guestsOf(config);
-    const ofGuests = [...standby, ...storage.values()].flatMap(({ guest, findings }) => {
-      const service = kept.get(guest)?.service;
-      return service === undefined ? [] : findings.map((finding) => [service, finding] as const);
-    });
-    const doubt = named(isOff ? OFF : TIMED_OUT);
-    const doubts =
-      isOff || timeouts > TOLERATED_TIMEOUTS ? config.services.map(({ id }) => [id, doubt] as const) : [];
-    const byService = Map.groupBy([...ofServices(unmet), ...ofGuests, ...doubts], ([service]) => service);
-    const services = [...byService].map(([service, all]) => [service, all.map(([, finding]) => finding)]);
+    const doubted = isOff || timeouts > TOLERATED_TIMEOUTS ? config.services : [];
+    const faults = [
+      ...unmet,
+      ...ofGuests().map((one) => ({ ...one, service: kept.get(one.resource ?? '')?.service })),
+      ...doubted.map(({ id }) => ({ ...(isOff ? OFF : TIMED_OUT), service: id })),
+    ];
+    const services = [...Map.groupBy(faults, ({ service }) => service)].flatMap(([service, all]) =>
+      service === undefined ? [] : [[service, all.map(findingOf)]],
+    );
     return FITNESS.normalize({ boot, services: Object.fromEntries(services) });
+  }
+
+  /** Merges equal faults, so that one missing bridge does not cause thirty warnings. */
+  function grouped(faults: readonly Fault[], subject: 'service' | 'resource') {
+    return [...Map.groupBy(faults, ({ text, fix }) => `${text}\n${fix}`).values()].flatMap((group) => {
+      const names = firstOf(group.map((one) => one[subject] ?? '').toSorted(), NAMES_SHOWN);
+      return group.slice(0, 1).map((one) => ({ ...findingOf(one), names }));
+    });
   }
 
   function publish(): void {
@@ -168,27 +168,21 @@ export function createFitnessWatch(deps: FitnessWatchDeps) {
       return recordOf(config, withoutDuplicates(result?.unmet ?? []), result === undefined);
     },
     /** Replaces the findings about the storage of a guest. */
-    storageChecked(guest: string, findings: readonly FitnessFinding[]): void {
-      const current = findings.map(named);
-      if (sameJson(current, storage.get(guest)?.findings ?? [])) return;
-      if (current.length === 0) storage.delete(guest);
-      else storage.set(guest, { guest, findings: current });
+    storageChecked(guest: string, faults: readonly Fault[]): void {
+      if (sameJson(faults, storage.get(guest) ?? [])) return;
+      storage.set(guest, faults);
       publish();
     },
     /** Replaces all findings of the standby checks. */
-    standbyChecked(unfit: readonly UnfitGuest[]): void {
-      standby = unfit.map(({ guest, findings }) => ({ guest, findings: findings.map(named) }));
+    standbyChecked(unfit: readonly { readonly guest: string; readonly findings: readonly Fault[] }[]): void {
+      standby = new Map(unfit.map(({ guest, findings }) => [guest, findings]));
       publish();
     },
     warnings(): readonly Condition[] {
-      const services = ofServices().filter(([service]) => isStandby(service));
-      const ofGuests = [...standby, ...storage.values()].flatMap(({ guest, findings }) =>
-        findings
-          .filter(({ prevents, unknown }) => prevents === 'start' && !unknown)
-          .map((finding) => [guest, finding] as const),
-      );
+      const services = (confirmed ?? []).filter(({ service = '' }) => isStandby(service));
+      const guests = ofGuests().filter(({ stops, unknown }) => stops === 'start' && !unknown);
       return [
-        ...grouped(services).map(({ names, cause, fix, steps }) =>
+        ...grouped(services, 'service').map(({ names, cause, fix, steps }) =>
           condition('service.requirement-missing', {
             services: names,
             node,
@@ -196,7 +190,7 @@ export function createFitnessWatch(deps: FitnessWatchDeps) {
             fix: { text: fix, steps },
           }),
         ),
-        ...grouped(ofGuests).map(({ names, cause, fix }) =>
+        ...grouped(guests, 'resource').map(({ names, cause, fix }) =>
           condition('guest.host-unfit', { guest: names, node, cause, fix, canStart: false }),
         ),
       ];
@@ -211,15 +205,4 @@ export function createFitnessWatch(deps: FitnessWatchDeps) {
 
 function withoutDuplicates(all: readonly Fault[]): readonly Fault[] {
   return [...new Map(all.map((one) => [`${one.service} ${one.text}`, one])).values()];
-}
-
-/** Merges equal findings, so that one missing bridge does not cause thirty warnings. */
-function grouped(
-  all: readonly (readonly [name: string, finding: FitnessFinding])[],
-): readonly (FitnessFinding & { readonly names: string })[] {
-  const groups = Map.groupBy(all, ([, { cause, fix }]) => `${cause}\n${fix}`);
-  return [...groups.values()].flatMap((group) => {
-    const names = firstOf(group.map(([name]) => name).toSorted(), NAMES_SHOWN);
-    return group.slice(0, 1).map(([, finding]) => ({ ...finding, names }));
-  });
 }

@@ -5,14 +5,17 @@
  * prerequisite-records.ts.
  */
 
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import { type Infer, list, object, oneOf, onlyTrue, optional, record, text } from '#src/api/types/schema.ts';
 import { steps as stepList } from '#src/api/types/step.ts';
 import { abridged } from '#src/base/safe-text.ts';
 import { defineFact, type Records } from '#src/cluster/base/fact.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
+import { error } from '#src/preflight/guests/findings.ts';
 
+/** The stored form of a fault. It has no code, because a 0.3.0 coordinator would drop the field. */
 export type FitnessFinding = Infer<typeof FitnessFinding>;
-export const FitnessFinding = object({
+const FitnessFinding = object({
   /** `start` also prevents a live migration to the node. */
   prevents: oneOf(['start', 'migration']),
   /** A clause such as `unit shop.service does not exist`. */
@@ -48,15 +51,12 @@ export const FITNESS = defineFact({
   isEmpty: ({ services }) => Object.keys(services).length === 0,
 });
 
-/** The finding that replaces the results of checks that have stopped. A warning in the status has the remedy. */
-export function unchecked(cause: string): FitnessFinding {
-  return {
-    prevents: 'start',
-    cause,
-    fix: 'see the warning about this host in picket status',
-    steps: [],
-    unknown: true,
-  };
+/** The fault that replaces the result of a check without an answer. By default, a warning in the status has the remedy. */
+export function unchecked(
+  text: string,
+  fix = 'see the warning about this host in picket status',
+): GuestFinding {
+  return error(text, fix, { code: 'check.unavailable', unknown: true });
 }
 
 /** The findings of a node with the given boot ID, by service ID. Those that are known to prevent a start come first. */

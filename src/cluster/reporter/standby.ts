@@ -1,7 +1,8 @@
 /** The data that passes between the core and the standby checks (reporting/trials). */
+
 import type { GuestFinding } from '#src/api/types/guest-checks.ts';
+import { finding } from '#src/api/types/guest-commands.ts';
 import { type Infer, list, object, text } from '#src/api/types/schema.ts';
-import { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { GuestTrial } from '#src/cluster/ledger/trial-records.ts';
 
 export interface StandbyInput {
@@ -19,5 +20,5 @@ export type StandbyReport = Infer<typeof StandbyReport>;
 export const StandbyReport = object({
   trials: list(GuestTrial),
   /** Everything that prevents a guest from starting on this node or migrating to it. */
-  unfit: list(object({ guest: text(), findings: list(FitnessFinding) })),
+  unfit: list(object({ guest: text(), findings: list(finding) })),
 });

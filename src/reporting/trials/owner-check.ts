@@ -4,7 +4,7 @@
  */
 import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import type { Millis } from '#src/base/ports.ts';
-import { type FitnessFinding, whyCannotStart } from '#src/cluster/ledger/fitness-records.ts';
+import { whyCannotStart } from '#src/cluster/ledger/fitness-records.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { onlyCopyText, rescueAdvice } from '#src/conditions/deleted-image.ts';
@@ -34,7 +34,7 @@ export interface OwnerCheck {
   refresh(input: CheckInput): Promise<Examination>;
   expire(): void;
   /** See StandbyCheck. */
-  unanswered(guest: string, fault?: FitnessFinding): void;
+  unanswered(guest: string, fault?: GuestFinding): void;
   warnings(): readonly Condition[];
 }
 
@@ -143,7 +143,7 @@ export function createOwnerCheck(
     expire: checks.expire,
     unanswered(guest, fault) {
       if (fault !== undefined && isOwner(guest))
-        results.set(guest, { findings: [error(fault.cause, fault.fix)], digest: undefined, at: clock.now() });
+        results.set(guest, { findings: [fault], digest: undefined, at: clock.now() });
     },
     warnings() {
       const node = deps.nodeName(self);

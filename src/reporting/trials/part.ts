@@ -1,9 +1,9 @@
 /** The reporting part that checks a guest on its standby and on its owner, after each change of the guest and periodically. */
 
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import { sameItems } from '#src/base/json.ts';
 import { type Files, type Millis, pause } from '#src/base/ports.ts';
 import { createTask, onGrid } from '#src/cluster/base/monitor.ts';
-import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { StandbyInput } from '#src/cluster/reporter/standby.ts';
@@ -99,7 +99,7 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
     await reportLibvirt(guest);
   }
 
-  async function reportLibvirt(guest: string): Promise<FitnessFinding | undefined> {
+  async function reportLibvirt(guest: string): Promise<GuestFinding | undefined> {
     const answer = await (await virshOf(guest))(['domstate', '--domain', guest]);
     const isDown = answer.kind === 'silent' && !answer.late;
     const fault = isDown ? await libvirtDown(ports.files, answer.missing) : undefined;
@@ -179,7 +179,7 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
       const fault = answer.kind === 'silent' ? await reportLibvirt(guest) : undefined;
       hasSecondCopy ||= answer.kind === 'done' && answer.state?.state === 'running' && !owner.isOwner(guest);
       if (found === undefined || fault === undefined) return found;
-      return { ...found, findings: [error(fault.cause, fault.fix)] };
+      return { ...found, findings: [fault] };
     };
     const found = await fitsHere(
       ports,
@@ -240,14 +240,8 @@ function createAutostartCheck({ self, config, ports, clock, nodeName }: PartCont
 }
 
 /** The finding about a libvirt that is not running, with the command that starts it. */
-async function libvirtDown(files: Pick<Files, 'read' | 'stat'>, isMissing: boolean): Promise<FitnessFinding> {
-  if (isMissing)
-    return {
-      prevents: 'start',
-      cause: 'libvirt is not installed',
-      fix: 'install it on this host',
-      steps: [],
-    };
+async function libvirtDown(files: Pick<Files, 'read' | 'stat'>, isMissing: boolean): Promise<GuestFinding> {
+  if (isMissing) return error('libvirt is not installed', 'install it on this host');
   const daemon = await libvirtDaemon(files, 'qemu');
   const listener = daemon === 'libvirtd' ? daemon : 'virtproxyd';
   // The daemon does not start its migration sockets, and systemd refuses to start them once their daemon is running.
@@ -256,5 +250,5 @@ async function libvirtDown(files: Pick<Files, 'read' | 'stat'>, isMissing: boole
     if (await isSocketEnabled(files, socket)) sockets.push(socket);
   const { text: fix, steps } =
     advise`run on this host: ${{ command: ['systemctl', 'start', ...sockets, daemon] }}`;
-  return { prevents: 'start', cause: 'libvirt is not running', fix, steps };
+  return error('libvirt is not running', fix, { steps });
 }

@@ -3,12 +3,13 @@
  * Both start several programs, so they are repeated only after a change of the guest or the host, after a failure, and at
  * long intervals. A guest without a current result is pending or unknown, and never treated as fit.
  */
+
 import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { createTask, onGrid } from '#src/cluster/base/monitor.ts';
 import { isEligible } from '#src/cluster/guests/standby-rules.ts';
 import { runsElsewhere } from '#src/cluster/guests/sync-rules.ts';
-import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
+import { unchecked } from '#src/cluster/ledger/fitness-records.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -55,7 +56,7 @@ export interface StandbyCheck {
   /** The warnings about state that the guests would lose here. */
   warnings(): readonly Condition[];
   /** Replaces a check for which libvirt did not respond. `fault` is the cause, if that is known. */
-  unanswered(guest: string, fault?: FitnessFinding): void;
+  unanswered(guest: string, fault?: GuestFinding): void;
   /** A trial for an operator's command. It yields as all others do. */
   readonly requestedTrial: typeof trialStart;
   /** Repeats all checks of the guest. `expire` must precede a series of these, and `publish` must follow it. */
@@ -81,7 +82,7 @@ interface Watched {
   answeredAt: Millis;
   /** Why no check has been completed since. */
   silence?: string | undefined;
-  libvirtFault?: FitnessFinding | undefined;
+  libvirtFault?: GuestFinding | undefined;
 }
 
 /** What outlasts the guest's moves. The failures are identified by their time in the service's entry. */
@@ -228,13 +229,12 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
   }
 
   /** A fault stays until a later result replaces it, whereas a success applies only while it is current. */
-  function assess(guest: string, state: Watched): { findings: readonly FitnessFinding[]; trial: GuestTrial } {
+  function assess(guest: string, state: Watched): { findings: readonly GuestFinding[]; trial: GuestTrial } {
     const { direct, libvirtFault } = state;
     const { verdict, at = 0, isOutdated = true } = trials.result(guest) ?? {};
     const found = findingsOf(guest, state);
-    const findings =
-      libvirtFault === undefined ? found.filter((one) => !losesState(one)).map(asFitness) : [libvirtFault];
-    const fault = findings.find(({ prevents }) => prevents === 'start');
+    const findings = libvirtFault === undefined ? found.filter((one) => !losesState(one)) : [libvirtFault];
+    const fault = findings.find(({ stops }) => stops === 'start');
     if (fault !== undefined) return { findings, trial: { guest, state: 'failed' } };
     const doubt = isStale(state)
       ? (state.silence ?? 'the checks of the guests have stalled')
@@ -242,8 +242,7 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
         ? `a trial start was inconclusive: ${verdict.why}`
         : undefined;
     if (doubt !== undefined) {
-      const fix = 'find the cause with picket doctor';
-      const finding = { prevents: 'start', cause: doubt, fix, steps: [], unknown: true } as const;
+      const finding = unchecked(doubt, 'find the cause with picket doctor');
       return { findings: [...findings, finding], trial: { guest, state: 'unknown' } };
     }
     const isCurrent =
@@ -379,10 +378,6 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
 
 function losesState({ stops, severity }: GuestFinding): boolean {
   return stops === 'start' && severity === 'warning';
-}
-
-function asFitness({ stops, text, fix, steps = [] }: GuestFinding): FitnessFinding {
-  return { prevents: stops, cause: text, fix, steps };
 }
 
 /** Whether the guest may run on this node, and either runs on another one or has failed to start here. */

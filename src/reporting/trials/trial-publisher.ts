@@ -1,7 +1,7 @@
 /** Sends this node's results to the core, with far fewer requests and ledger writes than checks and trials. */
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import { sameJson } from '#src/base/json.ts';
 import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
-import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import type { GuestTrial } from '#src/cluster/ledger/trial-records.ts';
 import type { StandbyReport } from '#src/cluster/reporter/standby.ts';
 
@@ -11,7 +11,7 @@ export interface TrialPublisherDeps {
 }
 
 export interface TrialPublisher {
-  checked(guest: string, findings: readonly FitnessFinding[]): void;
+  checked(guest: string, findings: readonly GuestFinding[]): void;
   /** If only the times of the trials have changed, they are published later unless `isRequested` is set. */
   offer(guests: readonly GuestTrial[], isRequested?: boolean): void;
   offered(): readonly GuestTrial[];
@@ -23,7 +23,7 @@ const TIMES_EVERY: Millis = 30 * 60_000;
 const GATHER: Millis = 500;
 
 export function createTrialPublisher({ clock, send }: TrialPublisherDeps): TrialPublisher {
-  const unfit = new Map<string, readonly FitnessFinding[]>();
+  const unfit = new Map<string, readonly GuestFinding[]>();
   let trials: readonly GuestTrial[] | undefined;
   let offeredAt = 0;
   let timer: Cancel | undefined;

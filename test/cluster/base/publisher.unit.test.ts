@@ -2,7 +2,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { createMemberFacts } from '#src/cluster/health/member-facts.ts';
-import { FITNESS, unchecked } from '#src/cluster/ledger/fitness-records.ts';
+import { FITNESS } from '#src/cluster/ledger/fitness-records.ts';
 import { PREREQUISITES } from '#src/cluster/ledger/prerequisite-records.ts';
 import { applyChanges } from '#src/membership/ledger.ts';
 import { publisherOf } from '#test/cluster/support/publisher.ts';
@@ -10,6 +10,7 @@ import { manualClock } from '#test/host/manual-clock.ts';
 import { ledgerOf, record, view } from '#test/membership/support/samples.ts';
 
 const READY = { boot: 'b', services: {} };
+const FINDING = { prevents: 'start', cause: 'no unit', fix: '', steps: [] };
 const UNREADY = { boot: 'b', services: { 'vm:a': { start: 'no disk' } } };
 
 test('a fact is repeated until it is stored, and is then not evaluated for the changes of services', async () => {
@@ -44,8 +45,8 @@ test('a fact is repeated until it is stored, and is then not evaluated for the c
 
 test.each([
   ['no record', undefined, true],
-  ['the findings of an earlier boot', { boot: 'a', services: { web: [unchecked('off')] } }, true],
-  ['the findings of this boot', { boot: 'b', services: { web: [unchecked('off')] } }, false],
+  ['the findings of an earlier boot', { boot: 'a', services: { web: [FINDING] } }, true],
+  ['the findings of this boot', { boot: 'b', services: { web: [FINDING] } }, false],
   ['an invalid record', { boot: 7 }, false],
 ])('whether an empty fact is stored, given %s', (_, value, isStored) => {
   expect(FITNESS.isStored(ledgerOf(record(FITNESS.key(1), value)), 1, READY)).toBe(isStored);

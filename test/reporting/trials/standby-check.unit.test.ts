@@ -6,7 +6,6 @@ import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import type { Command, CommandOutcome } from '#src/base/ports.ts';
 import { createStandbyInputs } from '#src/cluster/guests/standby-inputs.ts';
 import { createStandbyResults } from '#src/cluster/guests/standby-results.ts';
-import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { lastTrials, TRIALS } from '#src/cluster/ledger/trial-records.ts';
 import { type PartName, remote } from '#src/cluster/reporter/contract.ts';
@@ -81,7 +80,7 @@ function standby({
     sweeps: [] as (() => boolean)[],
   };
   const ledger = new Map<string, { value: unknown }>();
-  const findings = new Map<string, readonly FitnessFinding[]>();
+  const findings = new Map<string, readonly GuestFinding[]>();
   const services = guests.map((name) => {
     const children = [{ type: 'vm', name, attributes: {}, children: [] }];
     const mount = { type: 'fs', name, attributes: { device: '/dev/sdb', mountpoint: '/mnt/g' }, children };
@@ -241,7 +240,7 @@ function standby({
       await poll();
       await vi.advanceTimersByTimeAsync(25_000);
     }
-    return [published()[0]?.state, ...(findings.get('g') ?? []).map(({ cause }) => cause)].join(': ');
+    return [published()[0]?.state, ...(findings.get('g') ?? []).map(({ text }) => text)].join(': ');
   }
   return {
     part: () => part,
@@ -467,7 +466,7 @@ test.each([
     const healthy = { ...host };
     const shown = (): string =>
       [
-        ...(findings.get('g') ?? []).map(({ cause }) => cause),
+        ...(findings.get('g') ?? []).map(({ text }) => text),
         ...(part()?.warnings?.() ?? []).map((one) => one.text),
       ].join();
     async function doctor(): Promise<void> {
