@@ -1,16 +1,11 @@
 /** Wakes up code that waits for a change in the ledger. */
 import type { Clock, Millis } from '#src/base/ports.ts';
 
-export interface Changes {
-  /** Resolves at the next `wake`, or after `longest` ms, because the awaited condition may also depend on time. */
-  next(longest: Millis): Promise<void>;
-  wake(): void;
-}
-
-export function createChanges(clock: Clock): Changes {
+export function createChanges(clock: Clock) {
   const waiting = new Set<() => void>();
   return {
-    next(longest) {
+    /** Resolves at the next `wake`, or after `longest` ms, because the awaited condition may also depend on time. */
+    next(longest: Millis): Promise<void> {
       const { promise, resolve } = Promise.withResolvers<void>();
       const wakeUp = (): void => {
         cancel();
@@ -21,7 +16,7 @@ export function createChanges(clock: Clock): Changes {
       waiting.add(wakeUp);
       return promise;
     },
-    wake() {
+    wake(): void {
       for (const wakeUp of [...waiting]) wakeUp();
     },
   };

@@ -61,39 +61,7 @@ export interface WatchdogControllerDeps
   readonly refused: () => void;
 }
 
-export interface WatchdogController {
-  /** Takes over the previous daemon's watchdog, or opens it. Never rejects, and retries if the open fails. */
-  begin(): Promise<void>;
-  /** Must be called when the ledger or the view has changed, because the terms may need to be published again. */
-  follow(): void;
-  /** Must be called before another node can learn that this node's votes have changed. `follow` includes it. */
-  updateKeeper(): void;
-  /** Whether the watchdog resets this node unless it is fed. */
-  armed(): boolean;
-  /** Whether this daemon has no view yet, and needs a majority for a watchdog that the previous daemon left running. */
-  isTakingOver(): boolean;
-  /** See SoftwareReset. */
-  overdueAt(): Millis | undefined;
-  /** Whether a feeder process holds the device. */
-  hasFeeder(): boolean;
-  /** See WatchdogTerms. */
-  guardsDisks(): boolean;
-  /** Whether the last device that was open is the timer of the BMC. */
-  usesBmc(): boolean;
-  /** Must be called before a local start. Returns why it is forbidden: the other nodes may soon treat this node as reset. */
-  forbidsStart(): string | undefined;
-  /** Stops the watchdog after this node has released everything and left the cluster. */
-  left(): Promise<void>;
-  /** Why a drill could not prove that hardware resets this host. */
-  whyNoTest(): string | undefined;
-  /** Lets the watchdog expire, after `left`. Resolves with the reason if the host is still running. Never rejects. */
-  test(): Promise<string>;
-  status(): WatchdogStatus | undefined;
-  waits(): readonly Condition[];
-  warnings(): readonly Condition[];
-  /** Stops feeding when the daemon exits. The watchdog keeps running until the next daemon takes it over. */
-  stop(): void;
-}
+export type WatchdogController = ReturnType<typeof createWatchdogController>;
 
 /** The terms are never relaxed within one boot, because other nodes may be relying on the stricter ones. */
 function stricter(wanted: FeedingRules, before: FeedingRules | undefined): FeedingRules {
@@ -104,7 +72,7 @@ function stricter(wanted: FeedingRules, before: FeedingRules | undefined): Feedi
   };
 }
 
-export function createWatchdogController(deps: WatchdogControllerDeps): WatchdogController {
+export function createWatchdogController(deps: WatchdogControllerDeps) {
   const { clock, log, emit, notes, boot } = deps;
   let state = NO_WATCHDOG;
   let usesBmc = false;
@@ -297,7 +265,8 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   const published = deps.publisher.add(WATCHDOG, () => termsOf(state, boot, tested()));
 
   return {
-    async begin() {
+    /** Takes over the previous daemon's watchdog, or opens it. Never rejects, and retries if the open fails. */
+    async begin(): Promise<void> {
       const configured = deps.config().watchdog;
       note = await notes.read(boot);
       isTakenOver = note !== undefined;
@@ -321,7 +290,8 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       await pendingOpen;
       tick();
     },
-    follow() {
+    /** Must be called when the ledger or the view has changed, because the terms may need to be published again. */
+    follow(): void {
       if (state.phase === 'off') return;
       const rules = stricter(
         configuredRules(deps.config(), deps.self, state.settings.hasFeeder),
@@ -332,23 +302,32 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       updateLease();
       published.update();
     },
+    /** Must be called before another node can learn that this node's votes have changed. `follow` includes it. */
     updateKeeper,
-    armed: () => state.device !== undefined,
-    hasFeeder: () => state.settings.hasFeeder === true && !isReleased(),
-    isTakingOver: () => isTakenOver && state.settings.strict && deps.joining(),
-    guardsDisks: () =>
+    /** Whether the watchdog resets this node unless it is fed. */
+    armed: (): boolean => state.device !== undefined,
+    /** Whether a feeder process holds the device. */
+    hasFeeder: (): boolean => state.settings.hasFeeder === true && !isReleased(),
+    /** Whether this daemon has no view yet, and needs a majority for a watchdog that the previous daemon left running. */
+    isTakingOver: (): boolean => isTakenOver && state.settings.strict && deps.joining(),
+    /** See WatchdogTerms. */
+    guardsDisks: (): boolean =>
       (state.phase === 'off' ? configuredRules(deps.config(), deps.self) : state.settings).guardsDisks ===
       true,
+    /** See SoftwareReset. */
     overdueAt: softwareReset.overdueAt,
-    usesBmc: () => usesBmc,
-    forbidsStart() {
+    /** Whether the last device that was open is the timer of the BMC. */
+    usesBmc: (): boolean => usesBmc,
+    /** Must be called before a local start. Returns why it is forbidden: the other nodes may soon treat this node as reset. */
+    forbidsStart(): string | undefined {
       const { strict, lease } = state.settings;
       if (strict && !isFresh(clock.now(), lease, support()))
         return 'a majority has not acknowledged this node recently, so its watchdog may reset it';
       updateLease();
       return undefined;
     },
-    async left() {
+    /** Stops the watchdog after this node has released everything and left the cluster. */
+    async left(): Promise<void> {
       timer();
       hasLeft = true;
       updateKeeper();
@@ -369,13 +348,15 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
         : 'watchdog stopped: nothing is running on this node';
       emit({ name: 'watchdog.stopped', message: text });
     },
-    whyNoTest() {
+    /** Why a drill could not prove that hardware resets this host. */
+    whyNoTest(): string | undefined {
       if (deps.test === undefined || state.device === undefined) return 'its watchdog is not armed';
       return watchdogFlaw(state.device)?.condition.code === 'watchdog.softdog'
         ? 'softdog is not a hardware watchdog. Load the driver for the chipset instead (docs/watchdog.md)'
         : undefined;
     },
-    async test() {
+    /** Lets the watchdog expire, after `left`. Resolves with the reason if the host is still running. Never rejects. */
+    async test(): Promise<string> {
       const { device, settings } = state;
       if (device === undefined || deps.test === undefined) return 'the watchdog is not armed';
       // Otherwise `left` has ended the feeder and the reset in software, so only the hardware can reset this host.
@@ -387,7 +368,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
         return errorMessage(error);
       }
     },
-    status() {
+    status(): WatchdogStatus | undefined {
       const { phase, device, fedAt, why } = state;
       if (phase === 'off') return undefined;
       const common = { why, tested: testState(tested()) };
@@ -399,20 +380,21 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
         ...common,
       };
     },
-    waits() {
+    waits(): readonly Condition[] {
       if (!state.isReported) return [];
       const since = clock.wall() - (clock.now() - state.fedAt);
       return [
         condition('watchdog.expiring', { cause: state.why, since, until: since + state.settings.timeout }),
       ];
     },
-    warnings: () => [
+    warnings: (): readonly Condition[] => [
       ...warningsOf(state, deps.config().watchdog),
       ...blocked(),
       ...softwareReset.warnings(),
       ...keeperWarnings(),
     ],
-    stop() {
+    /** Stops feeding when the daemon exits. The watchdog keeps running until the next daemon takes it over. */
+    stop(): void {
       timer();
       published.stop();
       if (isReleased()) return;

@@ -19,14 +19,9 @@ export interface PartReportsDeps {
   readonly clock: Clock;
 }
 
-export interface PartReports {
-  /** Must be called when the ledger or the parts of a local service have changed. */
-  check(): void;
-}
-
 const RESEND_MS: Millis = 1_000;
 
-export function createPartReports(deps: PartReportsDeps, adopted: ReadonlySet<string>): PartReports {
+export function createPartReports(deps: PartReportsDeps, adopted: ReadonlySet<string>) {
   const { self, local, clock } = deps;
   let sending = false;
   let cancelResend: Cancel = () => {};
@@ -63,7 +58,8 @@ export function createPartReports(deps: PartReportsDeps, adopted: ReadonlySet<st
   }
 
   return {
-    check() {
+    /** Must be called when the ledger or the parts of a local service have changed. */
+    check(): void {
       if (!sending && differing().length > 0) void reportAll();
     },
   };
