@@ -112,6 +112,8 @@ export interface PrerequisiteFault extends Pick<Fault, 'code' | 'stops' | 'cause
 
 export interface PrerequisiteState {
   readonly fault?: PrerequisiteFault | undefined;
+  /** After a failed check, the fault that the last successful one has found. */
+  readonly earlier?: PrerequisiteFault | undefined;
   /** An operator must fix the problem, because repeated calls to `restore` could do harm. */
   readonly needsOperator?: boolean;
   /** Both nodes of a migration still use the resource, so `restore` must wait. */

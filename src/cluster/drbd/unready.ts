@@ -51,7 +51,10 @@ function reasonsOf({ state, copies }: CopyFacts): Unready {
   const { code, stops } = state?.fault ?? {};
   const why = state?.fault && whyUnready(state.fault, resource, own.node);
   const alone = `DRBD ${resource} is disconnected from its peer, so this node may have the only up-to-date copy`;
-  const leave = stops === 'leave' ? why : code === 'disconnected' ? alone : undefined;
+  // A check that times out is no evidence that the peer has a copy again.
+  const known = state?.earlier ?? state?.fault;
+  const onlyCopy = known?.stops === 'leave' ? whyUnready(known, resource, own.node) : undefined;
+  const leave = known?.code === 'disconnected' ? alone : onlyCopy;
   // The usual remedies do not apply to a disk that is not a copy of this resource.
   const missing = isMissing(copies, own) ? neverCopied(resource, own.node) : undefined;
   if (missing !== undefined) return { start: missing, move: missing, leave };
@@ -61,7 +64,7 @@ function reasonsOf({ state, copies }: CopyFacts): Unready {
     const choose = `${why}. If the peer will not return, run picket drbd use-data ${resource} ${own.node}`;
     return { start: isPeerMissing(copies) ? choose : move, move };
   }
-  if (stops === 'start') return { start: why, move: why };
+  if (stops === 'start') return { start: why, move: why, leave: state?.earlier && leave };
   const start = whyStale(copies);
   if (start !== undefined) return { start, move: whyStale(copies, 'move') ?? start, leave };
   return { move: stops === 'move' ? why : undefined, leave };

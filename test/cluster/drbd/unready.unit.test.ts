@@ -28,6 +28,8 @@ test.each<[PrerequisiteState, string]>([
   [DISCONNECTED, 'move leave'],
   [DISKLESS, 'start move'],
   [CONSISTENT, 'start move'],
+  [{ fault: { code: 'unknown', stops: 'start' } }, 'start move'],
+  [{ fault: { code: 'unknown', stops: 'start' }, earlier: DISCONNECTED.fault }, 'start move leave'],
   [{ fault: { code: 'only-copy', stops: 'leave' } }, 'leave'],
 ])('what the state %j prevents', (state, expected) => {
   const found = unready(disk('r0', state));

@@ -50,3 +50,40 @@ test('a migration postpones a queued restore, and the failure of a running one i
   expect(restores).toBe(2);
   expect(keeper.warnings()).toEqual([]);
 });
+
+test('failed checks keep the last known fault, and a changed resource is watched without a gap', async () => {
+  const disconnected = { code: 'disconnected', stops: 'move' };
+  let fault = disconnected;
+  const watchers = new Set<() => void>();
+  const counts: number[] = [];
+  const keeper = createPrerequisiteKeeper({
+    registry: { find: () => ({ prerequisites: {} }) },
+    runner: {
+      restore: async () => ({ ok: true }),
+      checkPrerequisites: async () => ({ fault }),
+      watch(_service: string, _resource: unknown, changed: () => void) {
+        watchers.add(changed);
+        return () => {
+          watchers.delete(changed);
+          counts.push(watchers.size);
+        };
+      },
+    },
+    clock: { now: () => 0, after: () => () => {} },
+    migrates: () => false,
+    isUnmanaged: () => false,
+    forbids: () => undefined,
+    changed: () => {},
+  } as unknown as PrerequisiteDeps);
+  const resource = program('a', {});
+  keeper.follow([web(resource)]);
+  for (const code of ['unknown', 'unknown']) {
+    await setImmediate();
+    fault = { code, stops: 'start' };
+    for (const changed of watchers) changed();
+  }
+  await setImmediate();
+  expect(keeper.known(resource.type)[0]?.state).toEqual({ fault, earlier: disconnected });
+  keeper.follow([web({ ...resource, attributes: { changed: 'yes' } })]);
+  expect(counts).toEqual([1]);
+});
