@@ -90,14 +90,16 @@ export function createRunner(core: Core, host: ReportingHost, within: Within = (
     return POLL_MS;
   }
 
-  function collect(find: (part: AnyPart) => readonly Condition[] | undefined): readonly Condition[] {
-    return [...runs.keys()].flatMap((name) => withPart(name, find) ?? []);
+  function collect(kind: 'warnings' | 'localWarnings'): readonly Condition[] {
+    return [...runs].flatMap(
+      ([name, { part }]) => (part?.[kind] && withPart(name, (one) => one[kind]?.())) ?? [],
+    );
   }
 
-  const warnings = (): readonly Condition[] => collect((part) => part.warnings?.());
+  const warnings = (): readonly Condition[] => collect('warnings');
   const others: OtherParts = {
     use: (name, call) => withPart(name, ({ methods }) => call(methods as Methods<typeof name>)),
-    warnings: () => [...collect((part) => part.localWarnings?.()), ...warnings()],
+    warnings: () => [...collect('localWarnings'), ...warnings()],
   };
 
   /** Each run gets a copy, so that the unfinished work of a failed run cannot change the memos of the next one. */

@@ -9,7 +9,7 @@ const INTERVAL: Millis = 15_000;
 const GROWTH_BYTES = 2 * 1024 * 1024;
 
 /** Compacts this thread's heap once, and again whenever it has grown. Requires --expose-gc (see bin/picketd). */
-export function keepHeapSmall(interval = INTERVAL): void {
+export function keepHeapSmall(interval = INTERVAL, growth = GROWTH_BYTES): void {
   const { gc } = globalThis;
   if (gc === undefined) return;
   let limit = 0;
@@ -17,6 +17,6 @@ export function keepHeapSmall(interval = INTERVAL): void {
     if (getHeapStatistics().total_physical_size <= limit) return;
     // Only this flavor also shrinks the young generation and releases the free pages.
     gc({ type: 'major', execution: 'sync', flavor: 'last-resort' });
-    limit = getHeapStatistics().total_physical_size + GROWTH_BYTES;
+    limit = getHeapStatistics().total_physical_size + growth;
   }, interval).unref();
 }

@@ -6,6 +6,17 @@ import type { PartContext } from '../part.ts';
 
 /** Nothing in a steady cluster becomes a problem in less than a day, but its texts include ages. */
 const REUSE_MS: Millis = 60_000;
+const STATE = [
+  'quorum',
+  'peers',
+  'leaving',
+  'holds',
+  'witness',
+  'unstored',
+  'operations',
+  'devices',
+  'faults',
+] as const;
 /** These fields change with every heartbeat. A problem that follows from them also changes another field. */
 const TICKING = new Set(
   ['silentFor', 'unheardFor', 'refusedFor', 'unreadFor', 'ago', 'fed'].concat(
@@ -20,27 +31,13 @@ function comparable(key: string, value: unknown): unknown {
 }
 
 function inputsOf({ state, observe, warnings, use }: PartContext): readonly unknown[] {
-  const {
-    config,
-    ledger,
-    view,
-    quorum,
-    peers,
-    leaving,
-    holds,
-    witness,
-    unstored,
-    operations,
-    devices,
-    faults,
-  } = state;
-  const ofCore = [quorum, peers, leaving, holds, witness, unstored, operations, devices, faults, observe()];
+  const ofCore = [...STATE.map((name) => state[name]), observe()];
   const ofParts = [
     warnings(),
     use('backups', (part) => part.shown().warnings),
     use('readiness', (part) => part.current()),
   ];
-  return [config, ledger, view, JSON.stringify([ofCore, ofParts], comparable)];
+  return [state.config, state.ledger, state.view, JSON.stringify([ofCore, ofParts], comparable)];
 }
 
 /** In any other cluster, problems arise and end as time passes. */

@@ -8,7 +8,8 @@ import type { Run, Within } from '#src/reporting/runner.ts';
 import { MEMORY_LIMIT_BYTES, OUT_OF_MEMORY } from './protocol.ts';
 
 const NAME_BYTES = 32;
-const MEMORY_CHECK_MS = 1;
+/** No process can fill half of its limit in the longer interval. */
+const MEMORY_CHECK_MS = { nearLimit: 1, otherwise: 50 };
 
 /** picketd reports the last line of standard error as the cause. */
 export function exitWith(cause: unknown): never {
@@ -30,7 +31,7 @@ export function trackParts(file: string): PartTracker {
   let written: Run | undefined;
   let isClearing = false;
   let activity = 0;
-  let checkedAt = 0;
+  let checkAt = 0;
 
   function record(): void {
     if (written === current) return;
@@ -51,16 +52,17 @@ export function trackParts(file: string): PartTracker {
   function leave(): void {
     if (current !== undefined) activity += 1;
     // The part that allocates most is the most likely one to cross the limit.
-    if (current !== undefined && performance.now() - checkedAt > MEMORY_CHECK_MS) {
-      checkedAt = performance.now();
-      if (process.memoryUsage.rss() > MEMORY_LIMIT_BYTES) exitWith(OUT_OF_MEMORY);
+    if (current !== undefined && performance.now() > checkAt) {
+      const rss = process.memoryUsage.rss();
+      if (rss > MEMORY_LIMIT_BYTES) exitWith(OUT_OF_MEMORY);
+      checkAt = performance.now() + MEMORY_CHECK_MS[rss > MEMORY_LIMIT_BYTES / 2 ? 'nearLimit' : 'otherwise'];
     }
     current = outer.pop();
-    if (outer.length > 0) record();
+    if (current !== undefined) record();
     else if (written !== undefined && !isClearing) clearSoon();
   }
 
-  /** The next callback usually belongs to the same part, so the name stays until a callback of no part clears it. */
+  /** A part usually runs next, so the name stays until a callback of no part clears it. */
   function clearSoon(): void {
     isClearing = true;
     setImmediate(() => {
@@ -68,7 +70,10 @@ export function trackParts(file: string): PartTracker {
     });
   }
 
-  const fail = (run: Run | undefined, error: unknown): void => (run?.fail ?? exitWith)(error);
+  function fail(run: Run | undefined, error: unknown): void {
+    record();
+    (run?.fail ?? exitWith)(error);
+  }
 
   createHook({
     init: (_id, _type, _trigger, resource) =>

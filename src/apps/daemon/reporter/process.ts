@@ -153,6 +153,7 @@ export function startProcess(
   const args = [
     ...process.execArgv,
     `--max-old-space-size=${HEAP_LIMIT_MIB}`,
+    '--single-threaded-gc',
     `--eval=${LOADER}`,
     programFile('daemon/picket-reporter'),
     BUILD,
