@@ -40,6 +40,10 @@ export class ControlError extends Error {
   }
 }
 
+export function isControlError(error: unknown, ...kinds: readonly ControlErrorKind[]): boolean {
+  return error instanceof ControlError && kinds.includes(error.kind);
+}
+
 /** Whether picketd is overloaded, or the reporting part that answers the request is down. */
 export function isUnavailable(error: unknown): boolean {
   return error instanceof ControlError && error.problem?.['status'] === 503 && !('code' in error.problem);
@@ -87,7 +91,7 @@ export function timeoutError(after: Millis): ControlError {
 /** Translates an error from node:http or JSON.parse. A ControlError is returned unchanged. */
 export function asControlError(error: unknown, socketPath: string, daemon = 'picketd'): ControlError {
   if (error instanceof ControlError) return error;
-  const code = codeOf(error);
+  const code = (error as NodeJS.ErrnoException | null | undefined)?.code;
   switch (code) {
     case 'ENOENT':
     case 'ECONNREFUSED':
@@ -112,24 +116,18 @@ export function asControlError(error: unknown, socketPath: string, daemon = 'pic
       const text = `${daemon} at ${socketPath} has too many clients; try again`;
       return new ControlError('timeout', text, undefined, code);
     }
+    case 'EINVAL':
+    case 'ENAMETOOLONG':
+      return new ControlError(
+        'no-daemon',
+        `${socketPath} is too long for a Unix socket path`,
+        undefined,
+        code,
+      );
     default:
-      if (code === 'EINVAL' || code === 'ENAMETOOLONG') {
-        return new ControlError(
-          'no-daemon',
-          `${socketPath} is too long for a Unix socket path`,
-          undefined,
-          code,
-        );
-      }
       return new ControlError(
         'protocol',
         `the response from ${socketPath} did not come from ${daemon} (${errorMessage(error)})`,
       );
   }
-}
-
-function codeOf(error: unknown): string | undefined {
-  const code =
-    typeof error === 'object' && error !== null ? (error as { readonly code?: unknown }).code : undefined;
-  return typeof code === 'string' ? code : undefined;
 }

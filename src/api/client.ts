@@ -121,20 +121,23 @@ async function exchange(
   }
 }
 
-function connect(socketPath: string, options: RequestOptions, body?: string): Promise<IncomingMessage> {
+export function connect(
+  socketPath: string,
+  options: RequestOptions,
+  body?: string,
+  timedOut = timeoutError,
+): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const headers = body === undefined ? {} : { 'content-type': 'application/json' };
     const sent = request({ ...options, socketPath, agent: false, headers }, resolve);
-    sent.on('timeout', () => sent.destroy(timeoutError(options.timeout ?? 0)));
+    sent.on('timeout', () => sent.destroy(timedOut(options.timeout ?? 0)));
     sent.on('error', reject);
     sent.end(body);
   });
 }
 
-async function readAll(response: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of response as AsyncIterable<Buffer>) chunks.push(chunk);
-  return Buffer.concat(chunks).toString('utf8');
+export async function readAll(response: IncomingMessage): Promise<string> {
+  return Buffer.concat(await response.toArray()).toString('utf8');
 }
 
 function refusal(status: number, text: string): ControlError {
@@ -156,11 +159,7 @@ async function follow(
   onEvent: (event: ClusterEvent) => void,
 ): Promise<void> {
   const path = after === undefined ? '/v1/events/stream' : `/v1/events/stream?after=${after}`;
-  const options: RequestOptions = {
-    path,
-    timeout: STREAM_TIMEOUT,
-    ...(signal === undefined ? {} : { signal }),
-  };
+  const options: RequestOptions = { path, timeout: STREAM_TIMEOUT, ...(signal && { signal }) };
   try {
     const response = await connect(socketPath, options).catch((error: unknown) => {
       if (asControlError(error, socketPath).kind !== 'denied') throw error;

@@ -9,7 +9,8 @@ type Access = 'everyone' | 'operators';
 
 interface Declaration<Request, Args extends readonly unknown[], Result, Seen, A extends Access> {
   readonly route: `${'GET' | 'POST'} /${string}`;
-  readonly access: A;
+  /** The default is `operators`. */
+  readonly access?: A;
   /** The call in cluster/base/calls.ts with which the handler forwards its argument to the coordinator. */
   readonly forward?: string;
   /** The fields of a POST that belong in the query instead of the body. */
@@ -34,6 +35,7 @@ export interface Operation<
   Seen = unknown,
   A extends Access = Access,
 > extends Declaration<object, Args, Result, Seen, A> {
+  readonly access: A;
   readonly method: string;
   readonly path: string;
   readonly fields: Readonly<Record<'path' | 'query' | 'body', v.ObjectEntries>>;
@@ -61,7 +63,7 @@ type DefaultArgs<E extends v.ObjectEntries, Names> = [keyof E] extends [never]
 export function operation<
   Result,
   Seen,
-  A extends Access,
+  A extends Access = 'operators',
   E extends v.ObjectEntries = Record<never, never>,
   const Names extends readonly string[] | undefined = undefined,
   Args extends readonly unknown[] = DefaultArgs<E, Names>,
@@ -82,7 +84,7 @@ export function operation<
     names?.map((name) => values[name]) ?? (Object.keys(request).length === 0 ? [] : [values]);
   const toRequest = (...args: unknown[]): unknown =>
     names === undefined ? (args[0] ?? {}) : Object.fromEntries(names.map((name, at) => [name, args[at]]));
-  return { toArgs, toRequest, ...declaration, method, path, fields } as never;
+  return { access: 'operators', toArgs, toRequest, ...declaration, method, path, fields } as never;
 }
 
 /** A key is a method name, or the name of a part of the node. An array holds the routes of one method. */

@@ -53,7 +53,6 @@ const drainFields = {
 function restriction(name: commands.RestrictVerb | 'maintenance', request: v.ObjectEntries) {
   return operation({
     route: 'node' in request ? `POST /v1/nodes/{node}/${name}` : `POST /v1/${name}`,
-    access: 'operators',
     forward: 'restrict',
     request,
     reply: commandReply,
@@ -113,7 +112,6 @@ const TABLE = {
   }),
   service: operation({
     route: 'POST /v1/services/{service}/{verb}',
-    access: 'operators',
     forward: 'service',
     request: commands.serviceFields,
     reply: commandReply,
@@ -130,7 +128,6 @@ const TABLE = {
   }),
   cancelMigration: operation({
     route: 'POST /v1/services/{service}/migration/cancel',
-    access: 'operators',
     forward: 'migration-cancel',
     request: commands.cancelMigrationFields,
     reply: commandReply,
@@ -138,28 +135,24 @@ const TABLE = {
   plans: {
     move: operation({
       route: 'POST /v1/plans/move',
-      access: 'operators',
       forward: 'move-plan',
       request: moves.movePlanFields,
       reply: json('MovePlan'),
     }),
     standby: operation({
       route: 'POST /v1/plans/standby',
-      access: 'operators',
       forward: 'standby-plan',
       request: moves.standbyPlanFields,
       reply: json('MovePlan'),
     }),
     rebalance: operation({
       route: 'POST /v1/plans/rebalance',
-      access: 'operators',
       forward: 'rebalance-plan',
       reply: json('MovePlan'),
     }),
   },
   rebalance: operation({
     route: 'POST /v1/rebalance',
-    access: 'operators',
     forward: 'rebalance',
     bodyLimit: 1024 * 1024,
     request: moves.rebalanceFields,
@@ -168,14 +161,12 @@ const TABLE = {
   }),
   cancelRebalance: operation({
     route: 'POST /v1/rebalance/cancel',
-    access: 'operators',
     forward: 'rebalance-cancel',
     request: { who },
     reply: commandReply,
   }),
   fence: operation({
     route: 'POST /v1/nodes/{node}/fence',
-    access: 'operators',
     forward: 'fence',
     request: {
       node,
@@ -186,7 +177,6 @@ const TABLE = {
   }),
   fenceTest: operation({
     route: 'POST /v1/nodes/{node}/fence-test',
-    access: 'operators',
     forward: 'fence-test',
     request: commands.fenceTestFields,
     reply: json('FenceTestResult', (result) => {
@@ -195,7 +185,6 @@ const TABLE = {
   }),
   confirmDown: operation({
     route: 'POST /v1/nodes/{node}/confirm-down',
-    access: 'operators',
     forward: 'confirm-down',
     request: commands.confirmDownFields,
     reply: commandReply,
@@ -219,27 +208,23 @@ const TABLE = {
   reboots: {
     plan: operation({
       route: 'POST /v1/nodes/{node}/reboot-plan',
-      access: 'operators',
       forward: 'reboot-plan',
       request: maintenance.rebootPlanFields,
       reply: json('PlanResult'),
     }),
     all: operation({
       route: 'POST /v1/rolling-reboot',
-      access: 'operators',
       forward: 'rolling-reboot',
       request: maintenance.rollingRebootFields,
       reply: json('PlanResult'),
     }),
     cancel: operation({
       route: 'POST /v1/rolling-reboot/cancel',
-      access: 'operators',
       forward: 'rolling-reboot-cancel',
       reply: commandReply,
     }),
     drill: operation({
       route: 'POST /v1/nodes/{node}/drill',
-      access: 'operators',
       forward: 'drill',
       request: maintenance.drillFields,
       reply: json('PlanResult'),
@@ -248,14 +233,12 @@ const TABLE = {
   shutdown: {
     plan: operation({
       route: 'GET /v1/shutdown/plan',
-      access: 'operators',
       request: { poweroff: optional(flag('Power off the hosts afterward'), false) },
       args: ['poweroff'],
       reply: json('ShutdownPlan'),
     }),
     begin: operation({
       route: 'POST /v1/shutdown',
-      access: 'operators',
       forward: 'shutdown',
       request: shutdownFields,
       reply: commandReply,
@@ -264,7 +247,6 @@ const TABLE = {
     }),
     cancel: operation({
       route: 'POST /v1/shutdown/cancel',
-      access: 'operators',
       forward: 'shutdown-cancel',
       request: { who },
       reply: commandReply,
@@ -273,7 +255,6 @@ const TABLE = {
   config: {
     show: operation({
       route: 'GET /v1/config',
-      access: 'operators',
       request: { version: optional(described(wholeNumber('must be a whole number'), 'An earlier version')) },
       args: ['version'],
       reply: {
@@ -284,12 +265,10 @@ const TABLE = {
     }),
     history: operation({
       route: 'GET /v1/config/history',
-      access: 'operators',
       reply: listOf('versions', 'ConfigVersion'),
     }),
     diff: operation({
       route: 'POST /v1/config/diff',
-      access: 'operators',
       ...configUpload,
       request: configFile,
       args: ['text', 'name'],
@@ -297,7 +276,6 @@ const TABLE = {
     }),
     check: operation({
       route: 'POST /v1/config/check',
-      access: 'operators',
       ...configUpload,
       request: configFile,
       args: ['text', 'name'],
@@ -305,12 +283,10 @@ const TABLE = {
     }),
     recheck: operation({
       route: 'POST /v1/config/recheck',
-      access: 'operators',
       reply: emptyReply,
     }),
     push: operation({
       route: 'POST /v1/config/push',
-      access: 'operators',
       forward: 'config-push',
       ...configUpload,
       request: commands.configPushFields,
@@ -318,7 +294,6 @@ const TABLE = {
     }),
     restore: operation({
       route: 'POST /v1/config/restore',
-      access: 'operators',
       request: {
         version: optional(count('A version from /v1/config/history')),
         file: optional(flag("Only overwrite this node's file with the active version")),
@@ -336,7 +311,6 @@ const TABLE = {
     // This query and `doctor.look` start programs on every node, so they use POST and are restricted to operators.
     look: operation({
       route: 'POST /v1/guests/look',
-      access: 'operators',
       request: {
         names: optional(names('Only these guests; all if empty'), []),
         migration: optional(
@@ -348,7 +322,6 @@ const TABLE = {
     }),
     devices: operation({
       route: 'POST /v1/guests/{name}/devices',
-      access: 'operators',
       request: { name: guests.guestName },
       args: ['name'],
       reply: json('GuestDevicesResult'),
@@ -367,7 +340,6 @@ const TABLE = {
     }),
     claimDisks: operation({
       route: 'POST /v1/guests/{name}/claim',
-      access: 'operators',
       request: { name: guests.guestName, disks: guests.diskUses },
       args: ['name', 'disks'],
       reply: json('GuestVerdict'),
@@ -375,19 +347,16 @@ const TABLE = {
     }),
     add: operation({
       route: 'POST /v1/guests/{name}/add',
-      access: 'operators',
       request: guests.guestAddFields,
       reply: json('GuestAddResult'),
     }),
     addSeveral: operation({
       route: 'POST /v1/guests/add',
-      access: 'operators',
       request: guests.severalGuestsFields,
       reply: json('SeveralGuestsResult'),
     }),
     definition: operation({
       route: 'GET /v1/guests/{name}/definition',
-      access: 'operators',
       request: { name: guests.guestName },
       args: ['name'],
       reply: json('GuestDefinition'),
@@ -395,7 +364,6 @@ const TABLE = {
     }),
     storedState: operation({
       route: 'GET /v1/guests/{name}/stored-state',
-      access: 'operators',
       request: { name: guests.guestName },
       args: ['name'],
       reply: json('StoredState'),
@@ -403,14 +371,12 @@ const TABLE = {
     }),
     edit: operation({
       route: 'POST /v1/guests/{name}/edit',
-      access: 'operators',
       bodyLimit: 1024 * 1024,
       request: guests.guestEditFields,
       reply: json('GuestEditResult'),
     }),
     acceptDevices: operation({
       route: 'POST /v1/guests/{name}/accept-devices',
-      access: 'operators',
       request: guests.acceptDevicesFields,
       reply: json('AcceptDevicesResult'),
     }),
@@ -418,7 +384,6 @@ const TABLE = {
   report: {
     ask: operation({
       route: 'POST /v1/nodes/{node}/report',
-      access: 'operators',
       request: {
         node,
         from: optional(count('Start of the period, in ms since 1970')),
@@ -440,7 +405,6 @@ const TABLE = {
   drbd: {
     fencePeer: operation({
       route: 'POST /v1/drbd/{resource}/fence-peer',
-      access: 'operators',
       request: {
         resource: commands.drbdResource,
         peers: optional(shortText("The peers' host names in DRBD, separated by spaces"), ''),
@@ -459,21 +423,18 @@ const TABLE = {
     }),
     synced: operation({
       route: 'POST /v1/drbd/{resource}/synced',
-      access: 'operators',
       request: commands.drbdSyncedFields,
       reply: emptyReply,
       timeout: () => 5_000,
     }),
     useData: operation({
       route: 'POST /v1/drbd/{resource}/use-data',
-      access: 'operators',
       request: commands.drbdUseDataFields,
       reply: json('CommandResult'),
       timeout: () => 150_000,
     }),
     useAllData: operation({
       route: 'POST /v1/drbd/use-data',
-      access: 'operators',
       request: commands.drbdUseAllDataFields,
       reply: json('CommandResult'),
       timeout: () => 600_000,
@@ -481,13 +442,11 @@ const TABLE = {
   },
   replication: operation({
     route: 'POST /v1/replication',
-    access: 'operators',
     reply: json('ReplicationResult'),
     timeout: () => 20_000,
   }),
   notifyTest: operation({
     route: 'POST /v1/notify/test',
-    access: 'operators',
     request: notifyTestFields,
     reply: json('notifyTestResult'),
     timeout: () => 80_000,
@@ -495,7 +454,6 @@ const TABLE = {
   doctor: {
     look: operation({
       route: 'POST /v1/doctor',
-      access: 'operators',
       reply: json('DoctorResult'),
       // This covers the calls between the daemons: the fence devices, five steps of the port tests, and the publication.
       timeout: () => 80_000,
@@ -504,13 +462,11 @@ const TABLE = {
   operations: {
     begin: operation({
       route: 'POST /v1/operation',
-      access: 'operators',
       request: { ...clientOperationFields, dryRun: rolling.dryRun },
       reply: json('stepResult'),
     }),
     end: operation({
       route: 'POST /v1/operation/end',
-      access: 'operators',
       request: { pid: clientOperationFields.pid },
       reply: commandReply,
     }),
@@ -518,7 +474,6 @@ const TABLE = {
   backups: {
     report: operation({
       route: 'POST /v1/backups/report',
-      access: 'operators',
       request: backupReportFields,
       reply: json('CommandResult', requireSuccess),
       timeout: () => 10_000,
@@ -529,7 +484,6 @@ const TABLE = {
     }),
     claim: operation({
       route: 'POST /v1/backups/claim',
-      access: 'operators',
       request: backupClaimFields,
       reply: json('BackupTurn', requireSuccess),
       timeout: () => 10_000,
@@ -539,14 +493,12 @@ const TABLE = {
     }),
     misconfigured: operation({
       route: 'POST /v1/backups/misconfigured',
-      access: 'operators',
       request: { error: backupError },
       args: ['error'],
       reply: emptyReply,
     }),
     endSchedule: operation({
       route: 'POST /v1/backups/end-schedule',
-      access: 'operators',
       request: { target: backupTarget },
       args: ['target'],
       reply: commandReply,
@@ -555,12 +507,10 @@ const TABLE = {
   webLinks: {
     list: operation({
       route: 'GET /v1/web-links',
-      access: 'operators',
       reply: json('ClusterLinks'),
     }),
     issue: operation({
       route: 'POST /v1/web-links/issue',
-      access: 'operators',
       request: web.issueFields,
       reply: commandReply,
       // picket-web must have time to issue a local link instead.
@@ -568,14 +518,12 @@ const TABLE = {
     }),
     revoke: operation({
       route: 'POST /v1/web-links/revoke',
-      access: 'operators',
       request: web.revokeFields,
       reply: json('RevokeResult'),
       timeout: () => 120_000,
     }),
     record: operation({
       route: 'POST /v1/web-links/record',
-      access: 'operators',
       request: web.activityFields,
       reply: emptyReply,
       timeout: () => 10_000,
@@ -584,21 +532,18 @@ const TABLE = {
   rolling: {
     applyConfig: operation({
       route: 'POST /v1/config/apply',
-      access: 'operators',
       ...configUpload,
       request: rolling.configApplyFields,
       reply: json('ConfigApplyResult'),
     }),
     rotateKey: operation({
       route: 'POST /v1/key/rotate',
-      access: 'operators',
       request: rolling.keyRotateFields,
       reply: json('KeyRotateResult'),
     }),
   },
   reload: operation({
     route: 'POST /v1/reload',
-    access: 'operators',
     request: { wait: optional(flag('Wait until the services use the new version; default true')) },
     query: ['wait'],
     args: ['wait'],
@@ -606,7 +551,6 @@ const TABLE = {
   }),
   restart: operation({
     route: 'POST /v1/restart',
-    access: 'operators',
     reply: json('RestartResult', ({ ok, message }) => {
       if (!ok) refuse(409, message);
     }),

@@ -5,7 +5,7 @@ import { mapTexts } from '#src/base/safe-text.ts';
 import { withoutOutput } from '#src/base/secrets/quoted-output.ts';
 import { implement } from './calls.ts';
 import type { ReadControl } from './operations.ts';
-import { ProblemError, problem } from './problem.ts';
+import { ProblemError, refuse } from './problem.ts';
 import { type Asked, type Channel, FOR_EVERYONE, type Notification, type Query } from './remote-control.ts';
 
 const MAX_PENDING = 1_000;
@@ -30,8 +30,7 @@ export function remoteControl(channel: Channel): ReadControl {
     else asked?.reject(new ProblemError(notification.failed));
   });
   async function send(query: Query): Promise<unknown> {
-    if (open.size >= MAX_PENDING)
-      throw new ProblemError(problem(503, 'too many concurrent requests; try again in a second'));
+    if (open.size >= MAX_PENDING) refuse(503, 'too many concurrent requests; try again in a second');
     const asked = Promise.withResolvers<unknown>();
     open.set(++last, asked);
     channel.send({ id: last, question: query } satisfies Asked);

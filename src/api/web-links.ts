@@ -1,9 +1,8 @@
 /**
  * Requests links for `picket web` from picket-web, over a separate Unix socket with the same permissions as picketd's.
  */
-import { request } from 'node:http';
 import type { Millis } from '#src/base/ports.ts';
-import { DEFAULT_SOCKET } from './client.ts';
+import { connect, DEFAULT_SOCKET, readAll } from './client.ts';
 import { asControlError, ControlError } from './client-error.ts';
 import type { RevokeLinks, WebLink } from './types/web-links.ts';
 
@@ -64,9 +63,10 @@ export async function revokeLinks(
 
 async function ask(socketPath: string, path: string, body: object): Promise<unknown> {
   try {
-    const { status, text } = await post(socketPath, path, JSON.stringify(body));
-    const found = JSON.parse(text) as Readonly<Record<string, unknown>>;
-    if (status === 200) return found;
+    const options = { path, method: 'POST', timeout: RESPONSE_TIMEOUT };
+    const response = await connect(socketPath, options, JSON.stringify(body), timedOut);
+    const found = JSON.parse(await readAll(response)) as Readonly<Record<string, unknown>>;
+    if (response.statusCode === 200) return found;
     throw new ControlError('refused', String(found['detail']));
   } catch (error) {
     const failure = asControlError(error, socketPath, 'picket-web');
@@ -75,27 +75,6 @@ async function ask(socketPath: string, path: string, body: object): Promise<unkn
   }
 }
 
-function post(
-  socketPath: string,
-  path: string,
-  body: string,
-): Promise<{ readonly status: number; readonly text: string }> {
-  return new Promise((resolve, reject) => {
-    const sent = request({ socketPath, path, method: 'POST', timeout: RESPONSE_TIMEOUT }, (response) => {
-      let text = '';
-      response.setEncoding('utf8');
-      response.on('data', (piece: string) => {
-        text += piece;
-      });
-      response.on('error', reject);
-      response.on('end', () => resolve({ status: response.statusCode ?? 0, text }));
-    });
-    sent.on('timeout', () =>
-      sent.destroy(
-        new ControlError('timeout', `picket-web did not respond within ${RESPONSE_TIMEOUT / 1_000} s`),
-      ),
-    );
-    sent.on('error', reject);
-    sent.end(body);
-  });
+function timedOut(after: Millis): ControlError {
+  return new ControlError('timeout', `picket-web did not respond within ${after / 1_000} s`);
 }

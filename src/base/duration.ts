@@ -4,10 +4,10 @@ import type { Millis } from './ports.ts';
 /** `plain`: one number with ms, s, min or h. `rgmanager`: also sums with s, m, h, d, w, y such as 1h30m. */
 export type DurationStyle = 'plain' | 'rgmanager';
 
-const SECOND = 1000;
+export const SECOND = 1000;
 const MINUTE = 60 * SECOND;
-const HOUR = 60 * MINUTE;
-const DAY = 24 * HOUR;
+export const HOUR = 60 * MINUTE;
+export const DAY = 24 * HOUR;
 
 const UNITS: Readonly<Record<string, Millis>> = {
   ms: 1,

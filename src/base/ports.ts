@@ -8,20 +8,11 @@ import type { Blocked, Cancel, Clock, Files, Log, Millis } from './port-types.ts
 
 export type * from './drbd-port.ts';
 export { HostError } from './errors.ts';
-export type {
-  CertificateTrust,
-  HttpRequest,
-  HttpResponse,
-  Https,
-  HttpsConnection,
-  HttpsFailure,
-  HttpsTarget,
-  Untrusted,
-} from './https-port.ts';
-export type { LockManager, LockspaceEvent } from './lock-port.ts';
+export type * from './https-port.ts';
+export type * from './lock-port.ts';
 export type * from './network-port.ts';
 export type * from './port-types.ts';
-export type { PortActivity, Tap, Taps } from './tap-port.ts';
+export type * from './tap-port.ts';
 
 /**
  * Schedules the next round of periodic work. It may begin up to half a second early (a second in the reporter), so that

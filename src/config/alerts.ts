@@ -5,7 +5,6 @@ import { ALERT, ALERT_FORMATS, ALERT_SEVERITIES } from './grammar/notify.ts';
 import type { AlertTarget, ClusterConfig, PingTarget } from './model.ts';
 import { readUrl } from './notify.ts';
 import { type Attributes, readAttributes } from './reading/attributes.ts';
-import { expectNoChildren } from './reading/children.ts';
 import type { Problems } from './reading/problems.ts';
 
 const TIMEOUT = 10_000;
@@ -41,8 +40,7 @@ export function readAlerts(
     if (name !== undefined) taken.add(name);
     const target = readTarget(attributes);
     attributes.accept(...Object.keys(ALERT.attributes));
-    attributes.finish();
-    expectNoChildren(element, problems);
+    attributes.finishLeaf();
     return target === undefined ? [] : [{ name, target }];
   });
   const all = read.map(({ name: given, target }): AlertTarget | PingTarget => {
@@ -138,8 +136,5 @@ function readWebhook(attributes: Attributes): Destination | undefined {
 }
 
 function readProgram(attributes: Attributes): Destination {
-  const target = attributes.text('program') ?? '';
-  if (!target.startsWith('/'))
-    attributes.wrong('program', `program must be an absolute path, not "${target}"`);
-  return { kind: 'program', target };
+  return { kind: 'program', target: attributes.path('program') ?? '' };
 }

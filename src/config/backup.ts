@@ -8,7 +8,7 @@ import { guestsOf } from './guests.ts';
 import type { BackupConfig, BackupVariable, ClusterConfig } from './model.ts';
 import { parseFlag } from './reading/attribute-values.ts';
 import { type Attributes, readAttributes } from './reading/attributes.ts';
-import { expectNoChildren, readChildren } from './reading/children.ts';
+import { readChildren } from './reading/children.ts';
 import type { Problems } from './reading/problems.ts';
 import { publicTarget } from './secrets/backup-credentials.ts';
 
@@ -74,8 +74,7 @@ function readVariable(element: XmlElement, problems: Problems): readonly BackupV
   if (name !== undefined && !/^[a-z_]\w*$/i.test(name))
     attributes.error('name', 'name is invalid', 'use only letters, digits and _');
   const [kind, second] = KINDS.filter((one) => attributes.get(one) !== undefined);
-  attributes.finish();
-  expectNoChildren(element, problems);
+  attributes.finishLeaf();
   if (kind === undefined || second !== undefined)
     attributes.error(second ?? 'name', 'set exactly one of value, secret and secret_content');
   if (name === undefined || kind === undefined) return [];

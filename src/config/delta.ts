@@ -6,6 +6,8 @@
  * including defaults, so making a default explicit changes nothing. A resource that moves to another parent is stopped
  * and started again. Reordering siblings changes nothing. A resource always stops or starts with its descendants.
  */
+
+import { sameJson } from '#src/base/json.ts';
 import type { Agent, AgentRegistry } from './agent.ts';
 import type { ResourceConfig, ServiceConfig } from './model.ts';
 import { startOrder, stopOrder, withDescendants } from './resources/order.ts';
@@ -66,7 +68,7 @@ export function serviceDelta(
   after: ServiceConfig,
   agents: AgentRegistry,
 ): ServiceDelta | undefined {
-  if (JSON.stringify(before) === JSON.stringify(after)) return undefined;
+  if (sameJson(before, after)) return undefined;
   const found = compareSiblings(before.resources, after.resources, agents);
   const settings = changedSettings(before, after);
   const idsBefore = new Set(stopOrder(before).map(({ id }) => id));
@@ -81,8 +83,8 @@ export function serviceDelta(
     stop: stopOrder(before).filter((resource) => stopping.has(resource)),
     start: startOrder(after).filter((resource) => starting.has(resource)),
     reconfigure: found.reconfigure,
-    added: [...idsAfter].filter((id) => !idsBefore.has(id)),
-    removed: [...idsBefore].filter((id) => !idsAfter.has(id)),
+    added: [...idsAfter.difference(idsBefore)],
+    removed: [...idsBefore.difference(idsAfter)],
     moved: movedIds(before, after),
     changed: found.changed,
     settings,
@@ -200,12 +202,12 @@ function sameOperation(before: ResourceConfig, after: ResourceConfig): boolean {
     ...[actions, independent, resource.maxRestarts, resource.restartExpireTime],
     ...[resource.maxFailures, resource.failureExpireTime],
   ];
-  return JSON.stringify(operation(before)) === JSON.stringify(operation(after));
+  return sameJson(operation(before), operation(after));
 }
 
 function changedSettings(before: ServiceConfig, after: ServiceConfig): readonly string[] {
   const fields = Object.keys(after).filter((field) => !NON_SETTINGS.has(field)) as (keyof ServiceConfig)[];
   return fields
-    .filter((field) => JSON.stringify(before[field]) !== JSON.stringify(after[field]))
+    .filter((field) => !sameJson(before[field], after[field]))
     .map((field) => field.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`));
 }

@@ -3,7 +3,7 @@
  * as in a draft or an unconverted cluster.conf.
  */
 import { wrongRootHint } from '#src/base/suggest.ts';
-import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
+import { findElements, type XmlAttribute, type XmlElement } from '#src/config/xml/element.ts';
 import { parseXml } from '#src/config/xml/parse.ts';
 import type { AgentRegistry } from './agent.ts';
 import { RM } from './grammar/services.ts';
@@ -39,8 +39,8 @@ export function loadServices(text: string, file: string, agents: AgentRegistry):
     problems.error(root, `the root element must be <cluster>, not <${root.name}>`, hint);
     return { ...empty, problems: [...broken, ...problems.list] };
   }
-  const nodes = namesOf(root, 'clusternodes', 'clusternode');
-  const rms = root.children.filter(({ name }) => name === 'rm').map(writeOutReferences);
+  const nodes = findElements(root, 'clusternodes', 'clusternode').flatMap((node) => nameOf(node) ?? []);
+  const rms = findElements(root, 'rm').map(writeOutReferences);
   const { services } = readRm(
     together(rms, problems, RM),
     knownNodes(root, nodes),
@@ -58,18 +58,8 @@ export function loadServices(text: string, file: string, agents: AgentRegistry):
 
 /** Returns undefined if the file defines no nodes, in which case any node name is accepted. */
 function knownNodes(root: XmlElement, names: readonly string[]): readonly NodeConfig[] | undefined {
-  if (inside(root, 'clusternodes').length === 0) return undefined;
+  if (findElements(root, 'clusternodes').length === 0) return undefined;
   return names.map((name, index) => ({ id: index + 1, name, votes: 1, addresses: [], fence: [] }));
-}
-
-/** Names of the grandchildren. */
-function namesOf(element: XmlElement, child: string, grandchild: string): readonly string[] {
-  const grandchildren = inside(element, child).flatMap((each) => inside(each, grandchild));
-  return grandchildren.flatMap((each) => each.attributes.get('name')?.value ?? []);
-}
-
-function inside(element: XmlElement, name: string): readonly XmlElement[] {
-  return element.children.filter((child) => child.name === name);
 }
 
 /**
@@ -78,8 +68,7 @@ function inside(element: XmlElement, name: string): readonly XmlElement[] {
  * valid in cluster.xml. Unresolved references are left unchanged.
  */
 function writeOutReferences(rm: XmlElement): XmlElement {
-  const definitions = rm.children
-    .filter(({ name }) => name === 'resources')
+  const definitions = findElements(rm, 'resources')
     .flatMap(({ children }) => children)
     .filter(({ name }) => name === 'service' || name === 'vm');
   const used = new Set<XmlElement>();

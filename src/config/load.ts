@@ -123,11 +123,11 @@ function readCluster(
   const used = { nodes, services: rm.services };
   checkAddresses({ cluster, config: used, uses: fence.uses, agents, report: dangerous });
   checkSharedStorage({ cluster, config: { ...used, name, fencing }, agents, report: dangerous });
-  const heartbeatConfig = { ...heartbeat, restartHold, links };
+
   const config = {
     name,
     version,
-    heartbeat: heartbeatConfig,
+    heartbeat: { ...heartbeat, restartHold, links },
     ...(replicationLink !== undefined && { replicationLink }),
     quorum,
     nodes,
@@ -137,11 +137,9 @@ function readCluster(
     ...(notify.length > 0 && { notify }),
     ...readAlerts(children.alert, problems),
     ...readBackup(single(children.backup, problems), problems),
+    ...(watchdog && { watchdog }),
   };
-  return {
-    config: withImplied(watchdog === undefined ? config : { ...config, watchdog }, cluster),
-    fencePlaces: { uses: fence.uses, fenceDaemon },
-  };
+  return { config: withImplied(config, cluster), fencePlaces: { uses: fence.uses, fenceDaemon } };
 }
 
 function reportUnused(

@@ -5,7 +5,6 @@ import type { XmlElement } from '#src/config/xml/element.ts';
 import { NOTIFY } from './grammar/notify.ts';
 import type { NotifyConfig } from './model.ts';
 import { type Attributes, readAttributes } from './reading/attributes.ts';
-import { expectNoChildren } from './reading/children.ts';
 import type { Problems } from './reading/problems.ts';
 
 const TIMEOUT = 10_000;
@@ -21,8 +20,7 @@ export function readNotify(elements: readonly XmlElement[], problems: Problems):
     const target = readTarget(attributes);
     const events = readEvents(attributes);
     const timeout = attributes.duration('timeout', TIMEOUT);
-    attributes.finish();
-    expectNoChildren(element, problems);
+    attributes.finishLeaf();
     return target === undefined ? [] : [{ ...target, events, timeout }];
   });
 }
@@ -57,10 +55,9 @@ function hintFor(event: string): string {
 }
 
 function readTarget(attributes: Attributes): Pick<NotifyConfig, 'kind' | 'target'> | undefined {
-  const program = attributes.text('program');
+  const program = attributes.path('program');
   const url = attributes.text('url');
-  if (program !== undefined && !program.startsWith('/'))
-    attributes.wrong('program', `program must be an absolute path, not "${program}"`);
+
   if (program !== undefined && url !== undefined) {
     attributes.error('url', 'program and url cannot both be set', 'use two <notify> entries');
     return undefined;
@@ -79,8 +76,8 @@ function readTarget(attributes: Attributes): Pick<NotifyConfig, 'kind' | 'target
 /** The messages do not quote the URL, which is a secret. */
 export function readUrl(attributes: Attributes, name: string): string | undefined {
   const url = attributes.text(name) ?? '';
-  const parsed = URL.canParse(url) ? new URL(url) : undefined;
-  if (parsed === undefined || !/^https?:$/.test(parsed.protocol)) {
+  const parsed = URL.parse(url);
+  if (parsed === null || !/^https?:$/.test(parsed.protocol)) {
     attributes.error(name, `${name} must start with http:// or https:// and include a host`);
     return undefined;
   }

@@ -28,17 +28,20 @@ export interface Cell {
   readonly steps?: readonly Step[] | undefined;
 }
 
+/** A string is a cell without color or commands. */
+export type Row = readonly (Cell | string)[];
+
 /** The minimum width of a wrapped last column. With less room, a long text is printed below its row. */
 const NARROWEST = 20;
 const BELOW = 4;
 
 /** Returns indented lines without trailing spaces. `width` is the terminal width, or Infinity for no wrapping. */
-export function columns(
-  rows: readonly (readonly Cell[])[],
-  width: number,
-  indent: number,
-): readonly string[] {
-  const clean = rows.map((row) => row.map((cell) => ({ ...cell, text: oneLine(cell.text) })));
+export function columns(rows: readonly Row[], width: number, indent: number): readonly string[] {
+  const clean = rows.map((row) =>
+    row.map((cell) =>
+      typeof cell === 'string' ? { text: oneLine(cell) } : { ...cell, text: oneLine(cell.text) },
+    ),
+  );
   const widths: number[] = [];
   for (const row of clean) {
     for (const [index, cell] of row.entries()) {

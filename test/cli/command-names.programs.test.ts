@@ -106,7 +106,7 @@ describe('help', () => {
 
   test('lists every command under a task', () => {
     expect(named.filter(({ task }) => task === '')).toEqual([]);
-    const help = createProgram().program.helpInformation();
+    const help = createProgram().helpInformation();
     expect(help).toMatch(/^Get started:\n {2}demo .*^Control services and guests:\n {2}enable\|start /ms);
     expect(help).not.toMatch(/^Commands:/m);
   });

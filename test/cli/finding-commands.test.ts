@@ -4,7 +4,7 @@ import { createProgram } from '#src/apps/cli/program.ts';
 
 async function errorOf(...args: string[]): Promise<string> {
   let text = '';
-  const { program } = createProgram();
+  const program = createProgram();
   program.configureOutput({ writeErr: (more) => (text += more) });
   await expect(program.parseAsync(args, { from: 'user' })).rejects.toMatchObject({
     code: 'commander.unknownCommand',
@@ -13,7 +13,7 @@ async function errorOf(...args: string[]): Promise<string> {
 }
 
 test.each(['backup', 'restore', 'console'])('the help mentions %s', (word) => {
-  expect(createProgram().program.helpInformation()).toContain(word);
+  expect(createProgram().helpInformation()).toContain(word);
 });
 
 test.each([

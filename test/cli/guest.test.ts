@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import type { GuestReport } from '#src/api/types/guest-checks.ts';
+import type { GuestReport } from '#src/api/types/guest-results.ts';
 import { verdictOn } from '#src/preflight/guests/verdict.ts';
 import { serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';

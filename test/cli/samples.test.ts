@@ -71,7 +71,7 @@ async function picket(line: string): Promise<string> {
     vi.spyOn(Date, 'now').mockImplementation(() => EPOCH_MS + Math.floor(cluster.world.now)),
   ];
   try {
-    await createProgram().program.parseAsync(args, { from: 'user' });
+    await createProgram().parseAsync(args, { from: 'user' });
   } finally {
     for (const spy of spies) spy.mockRestore();
   }

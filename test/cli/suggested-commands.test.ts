@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { createProgram } from '#src/apps/cli/program.ts';
 
-const { program } = createProgram();
+const program = createProgram();
 
 /** Returns what is wrong with the arguments of `picket`. They may be followed by prose. */
 function problemOf(args: readonly string[]): string | undefined {

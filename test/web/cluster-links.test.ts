@@ -1,8 +1,8 @@
 /** The web server admits a link of the cluster only as far as picketd vouches for it. */
 import { expect, test } from 'vitest';
 import type { ClusterLinks } from '#src/api/types/web-links.ts';
-import { hashOf } from '#src/apps/web/access.ts';
 import { peerAddress } from '#src/apps/web/page/other-nodes.ts';
+import { checksum } from '#src/base/checksum.ts';
 import { openPage } from './site.ts';
 
 const LOCK = { words: ['picket', 'lock'], answer: 'yes' };
@@ -17,7 +17,7 @@ async function signedIn() {
     node: 'node2',
     issued: 0,
   } as const;
-  const links = [{ ...link, expires: Date.now() + 3_600_000, tokenHash: hashOf('token') }];
+  const links = [{ ...link, expires: Date.now() + 3_600_000, tokenHash: checksum('token') }];
   const known: ClusterLinks = { cluster: 'a', node: 'node1', quorum: 'present', links, suspended: [] };
   const report = (change: Partial<ClusterLinks>): void => {
     site.cluster.webLinks.list = async () => ({ ...known, ...change });

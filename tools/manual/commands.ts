@@ -40,7 +40,7 @@ export interface OptionFacts {
 
 /** The program, followed by all visible commands in the order of the help. A parent precedes its subcommands. */
 export function commandFacts(): readonly CommandFacts[] {
-  const { program } = createProgram();
+  const program = createProgram();
   return factsOf(program, '', '');
 }
 

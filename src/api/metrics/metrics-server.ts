@@ -2,7 +2,7 @@
  * Serves `GET /metrics` over TCP, because Prometheus cannot scrape a Unix socket. Nothing else is served. There is no
  * authentication, so every client that can reach the address can read the metrics.
  */
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { respond, SERVER_OPTIONS, serveClients } from '#src/api/http-limits.ts';
 import { METRICS_TYPE } from '#src/api/replies.ts';
 import type { Address, Clock, Log, Millis } from '#src/base/ports.ts';
@@ -43,7 +43,8 @@ export function serveMetrics({ control, address, clock, log }: MetricsServerOpti
   return {
     close() {
       cancel();
-      end(server);
+      server.close();
+      server.closeAllConnections();
     },
   };
 }
@@ -68,9 +69,4 @@ async function answer(
 
 function send(response: ServerResponse, status: number, text: string, type = 'text/plain'): void {
   respond(response, status, { 'content-type': type }, text);
-}
-
-function end(server: Server): void {
-  server.close();
-  server.closeAllConnections();
 }

@@ -2,9 +2,8 @@
  * What `picket doctor` receives from the daemons. Fields are only added, because members may run different versions.
  */
 import type { DrbdProblem } from '#src/base/ports.ts';
-import { AREAS } from '#src/conditions/kinds.ts';
 import { configProblem } from './commands.ts';
-import type { HostFacts } from './host-facts.ts';
+import { hostFacts } from './host-facts.ts';
 import { TestDelivery } from './notify.ts';
 import {
   duration,
@@ -13,9 +12,7 @@ import {
   integer,
   list,
   nullable,
-  number,
   object,
-  oneOf,
   onlyTrue,
   optional,
   schemaOf,
@@ -23,28 +20,9 @@ import {
   time,
   union,
 } from './schema.ts';
-import { diskFields, drbdResource, PortTest } from './shared-status.ts';
+import { drbdResource, PortTest } from './shared-status.ts';
 import { nodeReport, StatusDocument } from './status.ts';
 import { steps } from './step.ts';
-
-const hostFacts = schemaOf<HostFacts>()(
-  object({
-    unit: optional(object({ state: text(), atBoot: flag(), restarts: integer(), since: nullable(time()) })),
-    clock: optional(object({ synchronised: flag(), by: text(), mend: list(text()) })),
-    disk: optional(object({ path: text(), mount: text(), readOnly: flag(), free: number(), size: number() })),
-    slowest: optional(object({ ms: duration(), at: time() }, 'The slowest write of the last hour')),
-    unsafeRetention: optional(flag('AFTER in backup.env also deletes the backups of other clusters')),
-    missingProbes: optional(
-      list(
-        object({ program: text(), install: list(text()) }),
-        'Missing programs that would detect a duplicate service address',
-      ),
-    ),
-    ...diskFields,
-    silent: list(text(), 'Checks that timed out'),
-    silentAreas: optional(list(oneOf(AREAS), 'The area of each entry in `silent`')),
-  }),
-);
 
 export type ReplicationResult = Infer<typeof ReplicationResult>;
 export const ReplicationResult = object({

@@ -1,6 +1,4 @@
-/**
- * Members' replies about guests, and the report built from them. They are sent as JSON, so fields may only be added.
- */
+/** Members' replies about guests. They are sent as JSON, so fields may only be added. */
 import type { Fault } from '#src/conditions/fault.ts';
 
 /** A guest in a host's libvirt. */
@@ -118,40 +116,4 @@ export interface GuestFinding extends Pick<Fault, 'code' | 'text' | 'steps' | 'u
   readonly unsafe?: boolean;
   /** The finding does not affect the host on which the guest runs. */
   readonly takeoverOnly?: boolean;
-}
-
-/** A guest of the cluster. */
-export interface GuestReport {
-  readonly name: string;
-  readonly uuid: string;
-  /** The service that contains the guest; null if Picket does not manage it. */
-  readonly service: string | null;
-  /** Nodes on which the guest is defined. */
-  readonly on: readonly {
-    readonly node: string;
-    readonly state: HostGuest['state'];
-    readonly autostart: boolean;
-  }[];
-  readonly nodes: readonly GuestNode[];
-  /** Findings that apply to every node. */
-  readonly findings: readonly GuestFinding[];
-  /** The guest is managed, but nothing would detect that it hangs. */
-  readonly unwatched?: boolean;
-  /** A disk is on NFSv4, so a failover waits for the lease of the failed host. */
-  readonly waitsForLease?: boolean;
-  /** These two remain in the API, but are no longer reported. */
-  readonly staysWithoutUplink?: boolean;
-  readonly noPeriodicTrial?: boolean;
-}
-
-export interface GuestNode {
-  readonly node: string;
-  /** Whether the guest can start on the node. */
-  readonly starts: boolean;
-  /** Whether the guest can also migrate live to the node, as far as the checks can determine. */
-  readonly migrates: boolean;
-  /** See GuestFit. */
-  readonly trial?: string;
-  readonly omitted?: readonly string[];
-  readonly findings: readonly GuestFinding[];
 }

@@ -1,50 +1,38 @@
 /** The results of the commands for guests. */
 import { result } from './commands.ts';
 import { ConfigNodeCheck } from './config-results.ts';
-import type { GuestReport as Report } from './guest-checks.ts';
 import { finding, guestDevices } from './guest-commands.ts';
 import { ResultCode } from './result-code.ts';
-import {
-  described,
-  flag,
-  type Infer,
-  list,
-  nullable,
-  object,
-  oneOf,
-  optional,
-  schemaOf,
-  text,
-} from './schema.ts';
+import { described, flag, type Infer, list, nullable, object, oneOf, optional, text } from './schema.ts';
 import { nodeReport } from './status.ts';
 import { steps } from './step.ts';
 
-export const GuestReport = schemaOf<Report>()(
-  object({
-    name: text(),
-    uuid: text('Empty if the guest is not defined on any node'),
-    service: nullable(text('Service in cluster.xml; null if Picket does not manage the guest')),
-    on: list(
-      object({ node: text(), state: oneOf(['running', 'paused', 'off', 'other']), autostart: flag() }),
-      'Nodes on which the guest is defined or running',
-    ),
-    nodes: list(
-      object({
-        node: text(),
-        starts: flag('Nothing prevents a start on this node'),
-        migrates: flag('No known problem prevents a live migration to this node'),
-        trial: optional(text('The result of the trial start on this node, unless it is among the findings')),
-        omitted: optional(list(text(), 'The parts of the guest that no check on this node covers')),
-        findings: list(finding),
-      }),
-    ),
-    findings: list(finding, 'Findings that apply to every node'),
-    unwatched: optional(flag('The guest is managed, and has neither a liveness check nor a watchdog device')),
-    staysWithoutUplink: optional(flag('No longer reported')),
-    waitsForLease: optional(flag('A disk is on NFSv4, so a failover waits for the lease of the failed host')),
-    noPeriodicTrial: optional(flag('No longer reported')),
-  }),
-);
+export type GuestNode = GuestReport['nodes'][number];
+export type GuestReport = Infer<typeof GuestReport>;
+export const GuestReport = object({
+  name: text(),
+  uuid: text('Empty if the guest is not defined on any node'),
+  service: nullable(text('Service in cluster.xml; null if Picket does not manage the guest')),
+  on: list(
+    object({ node: text(), state: oneOf(['running', 'paused', 'off', 'other']), autostart: flag() }),
+    'Nodes on which the guest is defined or running',
+  ),
+  nodes: list(
+    object({
+      node: text(),
+      starts: flag('Nothing prevents a start on this node'),
+      migrates: flag('No known problem prevents a live migration to this node'),
+      trial: optional(text('The result of the trial start on this node, unless it is among the findings')),
+      omitted: optional(list(text(), 'The parts of the guest that no check on this node covers')),
+      findings: list(finding),
+    }),
+  ),
+  findings: list(finding, 'Findings that apply to every node'),
+  unwatched: optional(flag('The guest is managed, and has neither a liveness check nor a watchdog device')),
+  staysWithoutUplink: optional(flag('No longer reported')),
+  waitsForLease: optional(flag('A disk is on NFSv4, so a failover waits for the lease of the failed host')),
+  noPeriodicTrial: optional(flag('No longer reported')),
+});
 
 export type GuestsResult = Infer<typeof GuestsResult>;
 export const GuestsResult = object({

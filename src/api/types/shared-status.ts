@@ -94,8 +94,11 @@ export const diskFields = {
   volumes: optional(
     list(
       object({
+        /** `lvm`: a logical volume. `gfs2`: any other device with a GFS2 file system. */
         kind: oneOf(['lvm', 'gfs2']),
+        /** `GROUP/VOLUME`, or the lock table of the file system. Unlike a device name, it is the same on all nodes. */
         name: text(),
+        /** According to this host's kernel. */
         size: number('Bytes'),
         refresh: list(list(text())),
       }),
@@ -106,6 +109,7 @@ export const diskFields = {
     list(
       object({
         resource: text(),
+        /** The position among the volumes of the DRBD resource. */
         index: integer(),
         path: text(),
         sectorSize: integer("Bytes, or DRBD's block-size if that is larger"),

@@ -8,21 +8,21 @@ import { createClock } from '#src/host/clock.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { clustatText } from './rgmanager/clustat-text.ts';
 import { type ClustatView, clustatView, memberExit, serviceExit } from './rgmanager/clustat-view.ts';
-import { clustatXml } from './rgmanager/clustat-xml.ts';
+import { clustatXml, type XmlOptions } from './rgmanager/clustat-xml.ts';
 import { getopt } from './rgmanager/getopt.ts';
 import { run } from './shared/run.ts';
 import { socketPath } from './shared/socket-path.ts';
 import { print, printError } from './shared/terminal.ts';
 
 interface Options {
-  member: string | undefined;
-  service: string | undefined;
+  member?: string;
+  service?: string;
   /** The refresh interval in seconds, or 0 to print once. */
   interval: number;
   xml: boolean;
   long: boolean;
   /** -I and -Q report a single value. */
-  only: 'id' | 'quorum' | undefined;
+  only?: 'id' | 'quorum';
 }
 
 const USAGE = `usage: clustat <options>
@@ -55,17 +55,9 @@ await run('clustat', async () => {
 });
 
 function readOptions(args: readonly string[]): Options | number {
-  const options: Options = {
-    member: undefined,
-    service: undefined,
-    interval: 0,
-    xml: false,
-    long: false,
-    only: undefined,
-  };
+  const options: Options = { interval: 0, xml: false, long: false };
   const given = getopt('clustat', args, 'fIi:lm:Qs:vxh?');
-  for (const parsed of given.options) {
-    const { option, value = '' } = parsed;
+  for (const { option, value = '', message } of given.options) {
     switch (option) {
       case 'i':
         if (!/^[1-9]\d*$/.test(value)) {
@@ -102,9 +94,8 @@ function readOptions(args: readonly string[]): Options | number {
         print(`clustat version ${VERSION}`);
         return 0;
       default:
-        if ('message' in parsed) {
-          printError(parsed.message ?? '');
-          printError(USAGE);
+        if (message !== undefined) {
+          printError(`${message}\n${USAGE}`);
           return 1;
         }
         print(USAGE);
@@ -119,12 +110,11 @@ function readOptions(args: readonly string[]): Options | number {
 }
 
 async function show(given: Options): Promise<number> {
-  const status = await createControlClient(socketPath())
-    .status()
-    .catch((error: unknown) => explainAbsence(error));
+  const status = await createControlClient(socketPath()).status().catch(explainAbsence);
   if (status === undefined) return 1;
   const view = clustatView(status);
-  const options = { ...given, member: memberOf(view, given.member) };
+  const { member: wanted, service } = given;
+  const options = { ...given, service, member: wanted && (findNode(view.members, wanted)?.name ?? wanted) };
   if (options.only === 'quorum') return view.quorate ? 0 : 1;
   if (options.only === 'id') {
     print(`0x${status.nodeId.toString(16).padStart(8, '0')}`);
@@ -136,18 +126,14 @@ async function show(given: Options): Promise<number> {
     : clustatText(view, { ...options, width, at: status.at });
   if (options.interval > 0) process.stdout.write('\x1b[H\x1b[2J');
   print(lines.join('\n'));
-  const { service } = options;
+
   if (service !== undefined && view.manages && view.services.every(({ name }) => name !== service))
     printError(`clustat: ${noSuchService(service, status.services)}`);
   return exitOf(view, options);
 }
 
-function memberOf({ members }: ClustatView, wanted: string | undefined): string | undefined {
-  return wanted === undefined ? undefined : (findNode(members, wanted)?.name ?? wanted);
-}
-
 /** The exit code for -m takes precedence. The exit code for -s is used only if the member is online. */
-function exitOf(view: ClustatView, { member, service }: Options): number {
+function exitOf(view: ClustatView, { member, service }: XmlOptions): number {
   const ofMember = member === undefined ? 0 : memberExit(view, member);
   if (ofMember !== 0 || service === undefined) return ofMember;
   return serviceExit(view, service);

@@ -71,7 +71,7 @@ await run('clusvcadm', async () => {
 
 async function order(client: ControlClient, request: Order): Promise<number> {
   const output = createOutput(request);
-  const status = await client.status().catch((error: unknown) => explainAbsence(error));
+  const status = await client.status().catch(explainAbsence);
   if (status === undefined) return 1;
   let node: string | undefined;
   if (request.node !== undefined) {
@@ -104,7 +104,7 @@ async function order(client: ControlClient, request: Order): Promise<number> {
 async function lock(client: ControlClient, request: Lock): Promise<number> {
   const { what } = request;
   const output = createOutput(request);
-  const status = await client.status().catch((error: unknown) => explainAbsence(error));
+  const status = await client.status().catch(explainAbsence);
   if (status === undefined) return 1;
   try {
     const problem = what === 'query' ? queryProblem(status) : await lockProblem(client, what);

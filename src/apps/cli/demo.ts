@@ -30,7 +30,7 @@ import { type Observer, observe } from './demo/observer.ts';
 import { outcome, poweredOn, startOn } from './demo/outcome.ts';
 import { createDemoPrinter, type DemoPrinter } from './demo/printer.ts';
 import { CliError } from './shared/run.ts';
-import { palette, print, width } from './shared/terminal.ts';
+import { palette, print, printJson, width } from './shared/terminal.ts';
 
 const VALID_MS: Millis = 12 * 3_600_000;
 const START_MS: Millis = 30_000;
@@ -159,7 +159,7 @@ async function runScenario(stage: Stage, options: DemoOptions): Promise<number> 
   printer.print(endingText(result));
   if (options.keep)
     print(demoUsageHints(cluster.nodes, await startWebPage(cluster.directory, survivor, clock)));
-  if (options.json) print(JSON.stringify(result));
+  if (options.json) printJson(result);
   if (!options.keep) return result.ok ? 0 : 1;
 
   mayDie.add(survivor);

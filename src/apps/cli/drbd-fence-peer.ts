@@ -4,7 +4,7 @@
  * does not use them directly, because Node.js itself can exit with 4, 5 or 7 when it crashes, and DRBD would act on that.
  */
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
-import { ControlError } from '#src/api/client-error.ts';
+import { isControlError } from '#src/api/client-error.ts';
 import type { DrbdFencePeerCommand } from '#src/api/types/commands.ts';
 import { pause } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
@@ -72,8 +72,8 @@ async function ask(
     } catch (error) {
       const now = clock.now();
       if (awaySince === undefined || now - asked > AWAY_FOR) awaySince = now;
-      const isAway = error instanceof ControlError && (error.kind === 'gone' || error.kind === 'no-daemon');
-      if (!isAway || now >= end || now - awaySince >= AWAY_FOR) throw error;
+      if (!isControlError(error, 'gone', 'no-daemon') || now >= end || now - awaySince >= AWAY_FOR)
+        throw error;
       await pause(clock, TRY_AGAIN_AFTER);
     }
   }

@@ -1,7 +1,7 @@
 /** `fence_node`: fences a node through picketd, with fenced's output and exit codes. */
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
-import type { ClusterEvent, NodeHealth } from '#src/api/types/status.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { VERSION } from '#src/wire/version.ts';
@@ -31,7 +31,7 @@ await run('fence_node', async () => {
     else if (parsed.option === 'h') return printAndExit(USAGE);
     else if (parsed.option === 'U') return await unfence(createControlClient(socketPath()), operands[0]);
     else {
-      printError('message' in parsed ? (parsed.message ?? '') : '');
+      printError(parsed.message ?? '');
       printError(USAGE);
       return 1;
     }
@@ -79,14 +79,11 @@ async function unfence(client: ControlClient, name: string | undefined): Promise
   const { nodes } = await detailedStatus(client);
   const node = name === undefined ? nodes.find(({ local }) => local) : findNode(nodes, name);
   const state = node?.health?.find((check) => check.name === 'unfence');
-  const [word, exit] = state === undefined ? (['undefined', 2] as const) : given(state);
+  const [word, exit] =
+    state === undefined ? ['undefined', 2] : state.state === 'ok' ? ['success', 0] : ['failed', 1];
   printError(`unfence ${node?.name ?? name ?? 'this node'} ${word}`);
   if (exit === 1) printError(`fence_node: picketd has not done it yet: ${oneLine(state?.why ?? '')}`);
   return exit;
-}
-
-function given({ state }: Pick<NodeHealth, 'state'>): readonly [word: string, exit: number] {
-  return state === 'ok' ? ['success', 0] : ['failed', 1];
 }
 
 function printAndExit(text: string): number {

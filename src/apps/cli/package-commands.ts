@@ -1,5 +1,5 @@
 /** Hidden commands for package scripts (whether this node can leave) and for shell completion (names). */
-import { Argument, type Command } from 'commander';
+import { Argument } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
@@ -7,23 +7,21 @@ import { oneLine } from '#src/base/safe-text.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { CliError } from './shared/run.ts';
-import type { End } from './shared/subcommand.ts';
+import type { CliCommand } from './shared/subcommand.ts';
 import { print } from './shared/terminal.ts';
 
 type Kind = 'services' | 'nodes';
 
-export function declareForPackages(program: Command, end: End): void {
+export function declareForPackages(program: CliCommand): void {
   program
     .command('may-leave', { hidden: true })
     .description('print the reasons and exit with 1 if a service prevents this node from leaving')
-    .action((_options: unknown, command: Command) => end(command, mayLeave));
+    .run(mayLeave);
   program
     .command('names', { hidden: true })
     .description('print one name per line for shell completion, or nothing if picketd is down')
     .addArgument(new Argument('<kind>').choices(['services', 'nodes']))
-    .action((kind: Kind, _options: unknown, command: Command) =>
-      end(command, (client) => names(client, kind)),
-    );
+    .run(names);
 }
 
 /** Exits with code 3 if the daemon does not respond, because the answer is then unknown. */

@@ -2,13 +2,13 @@
 import { CommanderError } from 'commander';
 import { createProgram, VERSION_REQUESTED } from './program.ts';
 import { run } from './shared/run.ts';
+import { exitCode } from './shared/subcommand.ts';
 import { print } from './shared/terminal.ts';
 
 await run('picket', async () => {
-  const { program, exitCode } = createProgram();
   try {
-    await program.parseAsync(process.argv);
-    return exitCode();
+    await createProgram().parseAsync(process.argv);
+    return exitCode;
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     if (error.code === VERSION_REQUESTED) {

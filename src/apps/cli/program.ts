@@ -1,11 +1,10 @@
 /** Declares the subcommands of `picket`. Their code is loaded on demand, so that `picket status` starts quickly. */
-import { Command, CommanderError, Help, Option } from 'commander';
-import { type ControlClient, createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
-import { ControlError } from '#src/api/client-error.ts';
+import { type Command, CommanderError, Help, Option } from 'commander';
+import { DEFAULT_SOCKET } from '#src/api/client.ts';
 import { SERVICE_COMMANDS } from '#src/api/types/service-verbs.ts';
-import { declareCatalog } from '#src/apps/cli/backup/declare-backup.ts';
 import { declareBackup } from './backup/declare-backup.ts';
 import { declareConfig } from './config/commands.ts';
+import type { KeygenOptions } from './config/keygen-command.ts';
 import { declareDrbd } from './drbd/commands.ts';
 import { declareGuest } from './guest/commands.ts';
 import { organizeHelp } from './help-groups.ts';
@@ -16,23 +15,14 @@ import { declareForPackages } from './package-commands.ts';
 import { declareReport } from './report/declare.ts';
 import { declareRolling } from './rolling/declare.ts';
 import { declareInit, declareNode, declareService, declareWitness } from './setup/declare.ts';
-import { withCause } from './shared/not-running.ts';
-import { CliError, explain } from './shared/run.ts';
+import { CliError } from './shared/run.ts';
 import { socketPath } from './shared/socket-path.ts';
-import { subcommand } from './shared/subcommand.ts';
-import { print } from './shared/terminal.ts';
+import { CliCommand, end, setExitCode, subcommand } from './shared/subcommand.ts';
 import { declareSimulate } from './simulate/declare.ts';
-import type { StatusOptions } from './status/command.ts';
-import type { EventsOptions } from './status/events-command.ts';
 import { declareMetrics } from './status/metrics-command.ts';
 import { declareStorage } from './storage/declare.ts';
 import { declareTest } from './test/command.ts';
 import { declareWeb } from './web/declare.ts';
-
-interface CommonOptions {
-  readonly json?: boolean;
-  readonly socket?: string;
-}
 
 interface FenceOptions {
   readonly off?: boolean;
@@ -43,14 +33,8 @@ interface FenceOptions {
 /** The code of the CommanderError that `--version` throws. The caller prints the version, which may require git. */
 export const VERSION_REQUESTED = 'commander.version';
 
-let exitCode = 0;
-
-export function createProgram(): { readonly program: Command; readonly exitCode: () => number } {
-  return { program: build(), exitCode: () => exitCode };
-}
-
-function build(): Command {
-  const program = new Command('picket');
+export function createProgram(): CliCommand {
+  const program = new CliCommand('picket');
   program
     .description(
       'Manage a Picket cluster. When a node fails, Picket fences it and starts its services on another node.',
@@ -71,65 +55,48 @@ function build(): Command {
     .showSuggestionAfterError()
     .exitOverride();
 
-  declareInit(program, setExitCode);
+  declareInit(program);
 
   subcommand(program, 'status', 'show nodes, services and current problems')
     .option('--all', 'show every node, device, service and fence, even in a large cluster')
     .option('--watch', 'refresh every second (arrow and page keys scroll, q quits)')
     .option('--check', 'print one line for monitoring, and exit with 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN')
     .option('--timing', 'show heartbeat timing, and recommend warntime and deadtime values')
-    .addHelpText('after', '\nExample:\n  picket status --watch')
-    .action(async (options: StatusOptions, command: Command) => {
-      const { statusCommand } = await import('./status/command.ts');
-      await end(command, (client) => statusCommand(client, options));
-    });
+    .example('status --watch')
+    .runLazily(async () => (await import('./status/command.ts')).statusCommand);
 
   subcommand(program, 'why <name>', 'explain the state of a service or node, and what to do')
-    .addHelpText('after', '\nExamples:\n  picket why service:web\n  picket why node2')
-    .action(async (name: string, _options: unknown, command: Command) => {
-      const { whyCommand } = await import('./status/why-command.ts');
-      await end(command, (client) => whyCommand(client, name, command.opts()));
-    });
+    .example('why service:web', 'why node2')
+    .runLazily(async () => (await import('./status/why-command.ts')).whyCommand);
 
   subcommand(program, 'explain <service>', 'show which nodes can run a service, and why')
-    .addHelpText('after', '\nExample:\n  picket explain service:web')
-    .action(async (service: string, _options: unknown, command: Command) => {
-      const { explainCommand } = await import('./status/explain-command.ts');
-      await end(command, (client) => explainCommand(client, service, command.opts()));
-    });
+    .example('explain service:web')
+    .runLazily(async () => (await import('./status/explain-command.ts')).explainCommand);
 
   declareServiceCommands(program);
-  subcommand(
-    program,
-    'rebalance',
-    'spread the guests over the nodes by live migration',
-    'rebalance --dry-run',
-  )
+  subcommand(program, 'rebalance', 'spread the guests over the nodes by live migration')
+    .example('rebalance --dry-run')
     .option('--dry-run', 'show the plan without migrating anything')
     .addOption(
       new Option('--cancel', 'begin no further migration of a running rebalance').conflicts('dryRun'),
     )
     .option('-y, --yes', 'do not ask for confirmation')
     .option('-q, --quiet', 'do not show progress')
-    .action(async (_options: unknown, command: Command) => {
-      const { rebalanceCommand } = await import('./services/move-plans.ts');
-      await end(command, (client) => rebalanceCommand(client, command.opts()));
-    });
-  declareRestrict(program, end);
-  declareService(program, end);
-  declareNode(program, end);
-  declareWitness(program, end);
-  declareNotify(program, end);
-  declareGuest(program, end);
-  declareDrbd(program, end);
-  declareStorage(program, end);
-  declareBackup(program, end);
-  declareCatalog(program, end);
-  declareMetrics(program, end);
-  declareForPackages(program, end);
-  declareReport(program, setExitCode);
-  declareSimulate(program, setExitCode);
-  declareWeb(program, setExitCode);
+    .runLazily(async () => (await import('./services/move-plans.ts')).rebalanceCommand);
+  declareRestrict(program);
+  declareService(program);
+  declareNode(program);
+  declareWitness(program);
+  declareNotify(program);
+  declareGuest(program);
+  declareDrbd(program);
+  declareStorage(program);
+  declareBackup(program);
+  declareMetrics(program);
+  declareForPackages(program);
+  declareReport(program);
+  declareSimulate(program);
+  declareWeb(program);
 
   subcommand(program, 'fence <node>', 'fence a node, or test its fence devices')
     .option('--off', 'leave the node powered off')
@@ -137,7 +104,7 @@ function build(): Command {
     .option('--reboot', 'power the node on again afterward (default)')
     .option('-y, --yes', 'do not ask for confirmation')
     .option('-q, --quiet', 'do not show progress')
-    .addHelpText('after', '\nExamples:\n  picket fence node2 --off\n  picket fence node2 --test')
+    .example('fence node2 --off', 'fence node2 --test')
     .action(async (node: string, options: FenceOptions, command: Command) => {
       if (options.test === true) {
         if (options.off === true || options.reboot === true)
@@ -154,11 +121,8 @@ function build(): Command {
     });
 
   subcommand(program, 'fences [node]', 'show the history of recent fences')
-    .addHelpText('after', '\nExample:\n  picket fences node2')
-    .action(async (node: string | undefined, options: CommonOptions, command: Command) => {
-      const { fencesCommand } = await import('./fencing/fences-command.ts');
-      await end(command, (client) => fencesCommand(client, node, options));
-    });
+    .example('fences node2')
+    .runLazily(async () => (await import('./fencing/fences-command.ts')).fencesCommand);
 
   subcommand(program, 'confirm-down <node>', 'manually confirm that a node is powered off')
     .option('-y, --yes', 'do not ask for confirmation')
@@ -166,11 +130,8 @@ function build(): Command {
       '--although-power-is-on',
       'confirm even though the fence device incorrectly reports that the power is on',
     )
-    .addHelpText('after', '\nExample:\n  picket confirm-down node2')
-    .action(async (node: string, _options: unknown, command: Command) => {
-      const { confirmDownCommand } = await import('./fencing/commands.ts');
-      await end(command, (client) => confirmDownCommand(client, node, command.opts()));
-    });
+    .example('confirm-down node2')
+    .runLazily(async () => (await import('./fencing/commands.ts')).confirmDownCommand);
 
   subcommand(program, 'events', 'show the event log (with --json, one object per line)')
     .option('-f, --follow', 'keep printing new events')
@@ -182,38 +143,22 @@ function build(): Command {
       '--failover [id]',
       'show one failover (default: the most recent), with times relative to its first event',
     )
-    .addHelpText(
-      'after',
-      '\nExamples:\n  picket events --follow\n  picket events --service web0 --since yesterday',
-    )
-    .action(async (options: EventsOptions, command: Command) => {
-      const { eventsCommand } = await import('./status/events-command.ts');
-      await end(command, (client) => eventsCommand(client, options));
-    });
+    .example('events --follow', 'events --service web0 --since yesterday')
+    .runLazily(async () => (await import('./status/events-command.ts')).eventsCommand);
 
   subcommand(program, 'reload', "apply this node's cluster.xml and reread the key file")
     .option('--no-wait', 'return once the file is applied or rejected, without waiting for the services')
-    .addHelpText('after', '\nExample:\n  picket reload')
-    .action(async (_options: unknown, command: Command) => {
-      const { reloadCommand } = await import('./config/reload-command.ts');
-      await end(command, (client) => reloadCommand(client, command.opts()));
-    });
+    .example('reload')
+    .runLazily(async () => (await import('./config/reload-command.ts')).reloadCommand);
 
   subcommand(program, 'restart-daemon', 'restart picketd on this node while its services keep running')
     .option('--no-wait', 'return immediately, without waiting for the node to rejoin')
     .option('--timeout <time>', 'time limit for rejoining (default: 2min, or 6 times deadtime if longer)')
     .addHelpText('after', '\nExample, after an update:\n  picket restart-daemon')
-    .action(async (_options: unknown, command: Command) => {
-      const { restartDaemonCommand } = await import('./nodes/restart-daemon-command.ts');
-      await end(command, (client) => restartDaemonCommand(client, command.opts()));
-    });
+    .runLazily(async () => (await import('./nodes/restart-daemon-command.ts')).restartDaemonCommand);
 
-  subcommand(
-    program,
-    'shutdown',
-    'stop all services in place, and stop picketd on all nodes',
-    'shutdown --poweroff --within 5min',
-  )
+  subcommand(program, 'shutdown', 'stop all services in place, and stop picketd on all nodes')
+    .example('shutdown --poweroff --within 5min')
     .option('--poweroff', 'also power off the hosts')
     .option('--within <time>', 'destroy the guests that are still running after this time, such as 5min')
     .option('--dry-run', 'show the plan without stopping anything')
@@ -229,40 +174,34 @@ function build(): Command {
     .option('-q, --quiet', 'do not show progress')
     .action(async (_options: unknown, command: Command) => {
       const { shutdownCommand } = await import('./nodes/shutdown-command.ts');
-      const isOwnHost = socketPath(command.optsWithGlobals<CommonOptions>().socket) === DEFAULT_SOCKET;
+      const isOwnHost =
+        socketPath(command.optsWithGlobals<{ readonly socket?: string }>().socket) === DEFAULT_SOCKET;
       await end(command, (client) => shutdownCommand(client, command.opts(), isOwnHost));
     });
 
   subcommand(program, 'check [file]', 'validate a cluster.xml file')
     .option('--all-nodes', 'also check the file against the hosts of the other nodes')
-    .addHelpText('after', '\nExample:\n  picket check ./cluster.xml')
-    .action(
-      async (file: string | undefined, options: CommonOptions & { allNodes?: boolean }, command: Command) => {
-        const { checkCommand } = await import('./config/check-command.ts');
-        await end(command, (client) => checkCommand(file, options, client));
-      },
-    );
+    .example('check ./cluster.xml')
+    .runLazily(async () => (await import('./config/check-command.ts')).checkCommand);
 
   const config = program
     .command('config')
     .description('edit, show, compare, apply or import cluster.xml')
-    .addHelpText('after', '\nExample:\n  picket config edit');
-  declareRolling(program, config, end);
-  declareConfig(config, end);
-  declareImport(program, config, (code) => {
-    exitCode = code;
-  });
+    .example('config edit');
+  declareRolling(program, config);
+  declareConfig(config);
+  declareImport(program, config);
 
   subcommand(program, 'keygen <file>', 'generate the shared cluster key')
     .option('--force', 'replace an existing file')
     .option('--add', 'add a key to an existing file (picket key rotate performs a whole rotation)')
-    .addHelpText('after', '\nExample:\n  picket keygen /etc/picket/authkey')
-    .action(async (file: string, options: CommonOptions & { force?: boolean; add?: boolean }) => {
+    .example('keygen /etc/picket/authkey')
+    .action(async (file: string, options: KeygenOptions) => {
       const { keygenCommand } = await import('./config/keygen-command.ts');
-      exitCode = await keygenCommand(file, options);
+      setExitCode(await keygenCommand(file, options));
     });
 
-  declareTest(program, setExitCode);
+  declareTest(program);
 
   program
     .command('demo')
@@ -270,16 +209,16 @@ function build(): Command {
     .helpOption(false)
     .allowUnknownOption()
     .argument('[options...]', 'see picket demo --help')
-    .addHelpText('after', '\nExample:\n  picket demo --keep')
+    .example('demo --keep')
     .action(async (args: readonly string[]) => {
       const { demo } = await import('./demo.ts');
-      exitCode = await demo(args);
+      setExitCode(await demo(args));
     });
   organizeHelp(program);
   return program;
 }
 
-function declareServiceCommands(program: Command): void {
+function declareServiceCommands(program: CliCommand): void {
   const force = [
     '--force',
     'stop a guest even if that loses data, as when it does not shut down in time',
@@ -299,26 +238,27 @@ function declareServiceCommands(program: Command): void {
     const name = verb === 'convalesce' ? 'repair' : verb;
     const target = takesNode ? ' [node]' : '';
     const example = `${name} ${verb === 'migrate' ? 'vm:web0' : 'service:web'}${takesNode ? ' node2' : ''}`;
-    const declared = subcommand(program, `${name} <service>${target}`, summary, example);
+    const declared = subcommand(program, `${name} <service>${target}`, summary).example(example);
     if (verb === 'convalesce') declared.alias(verb);
     if (verb === 'restart' || verb === 'relocate') declared.option(...force);
     if (verb === 'migrate')
       declared.option('--cancel', 'cancel a running or pending migration, and keep the guest on its node');
-    declared
-      .option('-q, --quiet', 'do not show progress')
-      .action(async (service: string, ...rest: readonly unknown[]) => {
-        const command = rest.at(-1) as Command;
-        const node = takesNode ? (rest[0] as string | undefined) : undefined;
-        const { serviceCommand } = await import('./services/command.ts');
-        const wanted = node === undefined ? { verb, service } : { verb, service, node };
-        await end(command, (client) => serviceCommand(client, wanted, command.opts()));
-      });
+    declared.option('-q, --quiet', 'do not show progress').action(async (service: string) => {
+      const [, node] = declared.processedArgs as readonly (string | undefined)[];
+      const { serviceCommand } = await import('./services/command.ts');
+      const wanted = node === undefined ? { verb, service } : { verb, service, node };
+      await end(declared, (client) => serviceCommand(client, wanted, declared.opts()));
+    });
   }
 
   declareSelection(program, 'move', 'migrate guests live, or relocate any other services');
 }
 
-function declareSelection(program: Command, verb: 'enable' | 'disable' | 'move', summary: string): Command {
+function declareSelection(
+  program: CliCommand,
+  verb: 'enable' | 'disable' | 'move',
+  summary: string,
+): CliCommand {
   const declared = subcommand(program, `${verb} <service...>`, summary);
   if (verb !== 'disable')
     declared
@@ -329,29 +269,9 @@ function declareSelection(program: Command, verb: 'enable' | 'disable' | 'move',
     verb === 'disable' ? ['service:web', 'web0 db0'] : ['vm:web0 node2', 'web0 db0 --to node2'];
   return declared
     .option('-q, --quiet', 'do not show progress')
-    .addHelpText('after', `\nExamples:${examples.map((names) => `\n  picket ${verb} ${names}`).join('')}`)
+    .example(...examples.map((names) => `${verb} ${names}`))
     .action(async (names: readonly string[], _options: unknown, command: Command) => {
       const { selectionCommand } = await import('./selection/command.ts');
       await end(command, (client) => selectionCommand(client, verb, names, command.opts()));
     });
-}
-
-function setExitCode(code: number): void {
-  exitCode = code;
-}
-
-/** Runs work that needs the daemon, and records its exit code. With --json, a failure is also printed as JSON. */
-async function end(command: Command, work: (client: ControlClient) => Promise<number>): Promise<void> {
-  const options = command.optsWithGlobals<CommonOptions>();
-  try {
-    exitCode = await work(createControlClient(socketPath(options.socket)));
-  } catch (thrown) {
-    // The state of this host cannot explain why a daemon on a different socket is down.
-    const error = socketPath(options.socket) === DEFAULT_SOCKET ? await withCause(thrown) : thrown;
-    if (options.json === true) {
-      const kind = error instanceof ControlError ? error.kind : 'error';
-      print(JSON.stringify({ ok: false, kind, error: explain(error) }));
-    }
-    throw error;
-  }
 }

@@ -2,8 +2,9 @@
  * The local links, which only this node accepts. They work without picketd and without quorum. Each link contains a
  * token, which is stored only as a hash, so reading the file does not grant access.
  */
-import { createHash } from 'node:crypto';
 import type { WebLink } from '#src/api/types/web-links.ts';
+import { checksum } from '#src/base/checksum.ts';
+import { parseJson } from '#src/base/json.ts';
 import type { Host, Millis } from '#src/base/ports.ts';
 
 /** `look` is read-only access. `command` also allows running commands. */
@@ -48,7 +49,7 @@ export async function openAccess(path: string, { files, random, clock, log }: Ac
   const stored = found && parse(found);
   if (found !== undefined && stored === undefined)
     log.warn({ path }, 'the links file is damaged; existing links are invalid, but new links will work');
-  const cookie = stored?.cookie ?? `picket-${hex(random.bytes(4))}`;
+  const cookie = stored?.cookie ?? `picket-${Buffer.from(random.bytes(4)).toString('hex')}`;
   const passes = new Map(Object.entries(stored?.passes ?? {}));
   const isValid = ({ expires }: StoredPass): boolean => expires > clock.wall();
   const store = async (): Promise<void> => {
@@ -67,7 +68,7 @@ export async function openAccess(path: string, { files, random, clock, log }: Ac
       return { token, pass: passOf(tokenHash, pass) };
     },
     check(token) {
-      const hash = hashOf(token);
+      const hash = checksum(token);
       const pass = passes.get(hash);
       return pass !== undefined && isValid(pass) ? passOf(hash, pass) : undefined;
     },
@@ -87,35 +88,25 @@ export function newToken(random: Host['random']): {
   readonly id: string;
 } {
   const token = Buffer.from(random.bytes(TOKEN_BYTES)).toString('base64url');
-  const tokenHash = hashOf(token);
+  const tokenHash = checksum(token);
   return { token, tokenHash, id: idOf(tokenHash) };
-}
-
-export function hashOf(text: string): string {
-  return createHash('sha256').update(text).digest('hex');
 }
 
 /** The ID is public, so it is not a part of the hash. */
 function idOf(hash: string): string {
-  return hashOf(hash).slice(0, 8);
+  return checksum(hash).slice(0, 8);
 }
 
 function passOf(hash: string, { right, who, by = who, expires }: StoredPass): Pass {
   return { id: idOf(hash), who, right, by, expires: Math.round(expires) };
 }
 
-function hex(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString('hex');
-}
-
 function parse(data: Uint8Array): Stored | undefined {
-  try {
-    const { cookie, passes } = JSON.parse(Buffer.from(data).toString('utf8')) as Partial<Stored>;
+  return parseJson(Buffer.from(data).toString('utf8'), (value) => {
+    const { cookie, passes } = value as Partial<Stored>;
     if (typeof cookie !== 'string' || !/^picket-[0-9a-f]+$/.test(cookie)) return undefined;
     return Object.values(passes ?? {}).every(isPass) ? { cookie, passes: passes ?? {} } : undefined;
-  } catch {
-    return undefined;
-  }
+  });
 }
 
 function isPass(value: Partial<StoredPass> | null): boolean {

@@ -6,8 +6,9 @@ import type { ControlClient } from '#src/api/client.ts';
 import { ControlError, isUnavailable } from '#src/api/client-error.ts';
 import { type Problem, problem } from '#src/api/problem.ts';
 import type { ClusterLinks } from '#src/api/types/web-links.ts';
+import { checksum } from '#src/base/checksum.ts';
 import { type Clock, type Millis, pause } from '#src/base/ports.ts';
-import { hashOf, type Pass } from './access.ts';
+import type { Pass } from './access.ts';
 
 export type Verdict =
   | {
@@ -50,7 +51,10 @@ export function createLinkVerifier(client: Pick<ControlClient, 'webLinks'>, cloc
   return async (tokens) => {
     if (tokens.length === 0) return INVALID;
     try {
-      return judge(await query(), tokens.map(hashOf));
+      return judge(
+        await query(),
+        tokens.map((token) => checksum(token)),
+      );
     } catch (error) {
       if (!(error instanceof ControlError)) throw error;
       // The cause of a fault is not revealed without a verified link.
@@ -76,15 +80,10 @@ function judge(
   if (pass === undefined)
     return quorum === 'present' ? INVALID : { kind: 'unverified', problem: doubt('this node has no quorum') };
   if (quorum === 'absent') return { kind: 'unverified', problem: doubt(`${node} has no quorum`) };
+  const unreached = `${node} has not reached its peer since it started`;
   if (suspended.includes(pass.id))
-    return {
-      kind: 'unverified',
-      problem: doubt(
-        `${node} has not reached its peer since it started`,
-        'Start the peer to restore the link. ',
-      ),
-    };
-  const cookie = CLUSTER_COOKIE + hashOf(cluster).slice(0, 8);
+    return { kind: 'unverified', problem: doubt(unreached, 'Start the peer to restore the link. ') };
+  const cookie = CLUSTER_COOKIE + checksum(cluster).slice(0, 8);
   return {
     kind: 'valid',
     pass,

@@ -6,6 +6,7 @@ import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { activeConfig } from '#src/apps/cli/shared/active-config.ts';
+import { sameJson } from '#src/base/json.ts';
 import type { Clock, Millis } from '#src/base/ports.ts';
 import { mapTexts, oneLine } from '#src/base/safe-text.ts';
 import { memoryText } from '#src/conditions/format.ts';
@@ -45,9 +46,7 @@ export function createDetailSource(client: ControlClient, clock: Clock, changed:
   const isExpired = (): boolean => clock.now() - updatedAt > MAX_AGE_MS;
 
   function set(next: Details, isForced = false): void {
-    const isNew =
-      next.config !== current.config ||
-      JSON.stringify(next.replication) !== JSON.stringify(current.replication);
+    const isNew = next.config !== current.config || !sameJson(next.replication, current.replication);
     current = next;
     if (isNew || isForced) changed();
   }

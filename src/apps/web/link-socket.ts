@@ -7,7 +7,7 @@ import { readBody } from '#src/api/body.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import { respond, SERVER_OPTIONS, serveClients } from '#src/api/http-limits.ts';
-import { ProblemError, problem } from '#src/api/problem.ts';
+import { ProblemError, problem, refuse } from '#src/api/problem.ts';
 import { onlyFields, textField } from '#src/api/request.ts';
 import type { SocketFiles } from '#src/api/server.ts';
 import type { Link, LinkRequest } from '#src/api/web-links.ts';
@@ -69,10 +69,9 @@ async function answer(options: LinkSocketOptions, request: IncomingMessage): Pro
   onlyFields(body, ['right', 'length', 'who', 'by']);
   const { right, length } = body;
   const who = textField(body, 'who') ?? 'unknown';
-  if (right !== 'look' && right !== 'command')
-    throw new ProblemError(problem(400, 'right must be look or command'));
+  if (right !== 'look' && right !== 'command') refuse(400, 'right must be look or command');
   if (typeof length !== 'number' || !(length > 0 && length <= MAX_VALIDITY))
-    throw new ProblemError(problem(400, 'a link can be valid for at most one year'));
+    refuse(400, 'a link can be valid for at most one year');
   const by = textField(body, 'by');
   return issue(options, { right, length, who, ...(by !== undefined && { by }) });
 }

@@ -102,9 +102,7 @@ const files = createFiles();
 
 async function readText(path: string): Promise<string> {
   const data = await files.read(path).catch((error: HostError) => fail(error.message, EXIT_CONFIG));
-  return data === undefined
-    ? fail(`${path} does not exist`, EXIT_CONFIG)
-    : Buffer.from(data).toString('utf8');
+  return Buffer.from(data ?? fail(`${path} does not exist`, EXIT_CONFIG)).toString('utf8');
 }
 
 /** With TLS, the page is served under the names in the certificate and under the listen address. */

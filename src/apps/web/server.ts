@@ -7,7 +7,7 @@ import { createServer as createTlsServer } from 'node:https';
 import { readBody } from '#src/api/body.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import { respond, SERVER_OPTIONS, serveClients } from '#src/api/http-limits.ts';
-import { type Problem, ProblemError, problem } from '#src/api/problem.ts';
+import { type Problem, ProblemError, problem, refuse } from '#src/api/problem.ts';
 import { onlyFields, textField } from '#src/api/request.ts';
 import { type Address, type Clock, HostError, type Log, type Millis } from '#src/base/ports.ts';
 import { dayAndTime } from '#src/conditions/times.ts';
@@ -137,7 +137,7 @@ async function dispatch(
   const { page, audience, place, commandHandler, sessions } = options;
   const { method = 'GET', headers, url = '/' } = request;
   const why = objection(method, headers, place);
-  if (why !== undefined) throw new ProblemError(problem(403, why));
+  if (why !== undefined) refuse(403, why);
   const [path = '/', search = ''] = url.split('?', 2);
   const isRead = method === 'GET' || method === 'HEAD';
   const file = page.get(VIEWS.test(path) ? '/' : path);
@@ -156,9 +156,7 @@ async function dispatch(
     case 'GET /live': {
       await sessions.reader(headers);
       if (audience.size() >= MAX_STREAMS)
-        throw new ProblemError(
-          problem(503, `${MAX_STREAMS} browsers are already connected: close some of them`),
-        );
+        refuse(503, `${MAX_STREAMS} browsers are already connected: close some of them`);
       return audience.join(response, () => sessions.check(headers));
     }
     case 'POST /exam':
@@ -190,7 +188,7 @@ async function dispatch(
     }
     default:
       await sessions.reader(headers);
-      throw new ProblemError(problem(404, 'not found'));
+      refuse(404, 'not found');
   }
 }
 
@@ -224,7 +222,7 @@ function listField(body: Readonly<Record<string, unknown>>, name: string): reado
   const value = body[name];
   const isList =
     Array.isArray(value) && value.length > 0 && value.every((arg) => typeof arg === 'string' && arg !== '');
-  if (!isList) throw new ProblemError(problem(400, `"${name}" must be a list of one or more strings`));
+  if (!isList) refuse(400, `"${name}" must be a list of one or more strings`);
   return value as readonly string[];
 }
 

@@ -1,6 +1,6 @@
 /** Identifies the link of a browser. A session is a cookie that holds the link's token, so no server has session state. */
 import type { IncomingHttpHeaders } from 'node:http';
-import { ProblemError, problem } from '#src/api/problem.ts';
+import { ProblemError, problem, refuse } from '#src/api/problem.ts';
 import type { Clock } from '#src/base/ports.ts';
 import type { Access, Pass } from './access.ts';
 import { CLUSTER_COOKIE, type Verdict, type VerifyTokens } from './cluster-links.ts';
@@ -50,9 +50,7 @@ export function createSessions(access: Access, verify: VerifyTokens, place: Plac
     async operator(headers) {
       const { pass, restriction } = await session(headers);
       if (pass.right !== 'command')
-        throw new ProblemError(
-          problem(403, 'this link is read-only; to run commands, get a link with: picket web'),
-        );
+        refuse(403, 'this link is read-only; to run commands, get a link with: picket web');
       if (restriction !== undefined) throw new ProblemError(restriction);
       return pass;
     },

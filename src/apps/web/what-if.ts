@@ -3,7 +3,7 @@
  * runs in a separate process so that the page stays responsive.
  */
 import type { ControlClient } from '#src/api/client.ts';
-import { ProblemError, problem } from '#src/api/problem.ts';
+import { refuse } from '#src/api/problem.ts';
 import { configText } from '#src/apps/cli/shared/active-config.ts';
 import {
   type AllFailuresResult,
@@ -50,5 +50,5 @@ async function simulate({ client, commands, program, socket, path }: WhatIfOptio
     return mapTexts({ title: everyFailureTitle(results), table }, (text) => oneLine(withoutOutput(text)));
   }
   const reason = outcome.kind === 'not-started' ? outcome.reason : outcome.stderr.trim().split('\n').at(-1);
-  throw new ProblemError(problem(409, reason || `the simulation failed: ${outcome.kind}`));
+  refuse(409, reason || `the simulation failed: ${outcome.kind}`);
 }

@@ -5,7 +5,7 @@
  */
 import { ADDRESS_AGENTS, canonicalIp } from '#src/base/address.ts';
 import type { AgentRegistry } from '#src/config/agent.ts';
-import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
+import { findElements, type XmlAttribute, type XmlElement } from '#src/config/xml/element.ts';
 import { CONTROLLER } from '../fencing/fence-methods.ts';
 import type { DeviceUse } from '../fencing/fence-places.ts';
 import type { ClusterConfig, ResourceConfig } from '../model.ts';
@@ -35,7 +35,7 @@ export function checkAddresses(input: AddressInput): void {
   const taken = new Map([...otherMeanings(input), ...nodes]);
   checkControllers(input, nodes);
   const used = new Set(input.config.services.flatMap(({ resources }) => resources.flatMap(addressesOf)));
-  const rm = input.cluster.children.filter(({ name }) => name === 'rm');
+  const rm = findElements(input.cluster, 'rm');
   for (const { element, attribute } of rm.flatMap((one) => serviceAddresses(one, input.agents))) {
     const ip = plainIp(attribute.value);
     const meaning = ip === undefined ? undefined : taken.get(ip);
@@ -111,13 +111,10 @@ function nodeMeanings({ cluster, config }: AddressInput): ReadonlyMap<string, Me
 
 /** Finds where a node's address is defined: in the node's element, or in an address list in `<heartbeat>`. */
 export function placeOfNode(cluster: XmlElement, ip: string, node: string): Place {
-  const inside = (name: string): readonly XmlElement[] =>
-    cluster.children.filter((child) => child.name === name).flatMap(({ children }) => children);
-  const own = inside('clusternodes').filter(
-    ({ attributes }) => attributes.get('name')?.value.trim() === node,
-  );
-  const heartbeat = cluster.children.filter(({ name }) => name === 'heartbeat');
-  const lists = [...heartbeat, ...inside('heartbeat').filter(({ name }) => name === 'link')];
+  const own = findElements(cluster, 'clusternodes')
+    .flatMap(({ children }) => children)
+    .filter(({ attributes }) => attributes.get('name')?.value.trim() === node);
+  const lists = [...findElements(cluster, 'heartbeat'), ...findElements(cluster, 'heartbeat', 'link')];
   const elements = [...own.flatMap((element) => [element, ...element.children]), ...lists];
   for (const element of elements) {
     for (const { value, at } of element.attributes.values()) {

@@ -5,7 +5,7 @@
 import { canonicalIp, unusableIp } from '#src/base/address.ts';
 import { suggestion } from '#src/base/suggest.ts';
 import type { Position } from '#src/base/xml/positions.ts';
-import type { XmlElement } from '#src/config/xml/element.ts';
+import { attributePlace, type XmlElement } from '#src/config/xml/element.ts';
 import { isSameNode } from '../node-names.ts';
 import { splitWords } from '../reading/attribute-values.ts';
 import type { Place, Problems } from '../reading/problems.ts';
@@ -27,9 +27,8 @@ export function readAddressLists(
   const links = heartbeat.children.filter(({ name }) => name === 'link');
   const own = readList(heartbeat, '<heartbeat>', undefined, problems);
   if (own.length > 0 && links.length > 0) {
-    const at = heartbeat.attributes.get('addresses')?.at ?? heartbeat.at;
     const message = '<heartbeat>: addresses is ambiguous when links are defined';
-    problems.error({ at, path: heartbeat.path }, message, 'move it to a <link>');
+    problems.error(attributePlace(heartbeat, 'addresses'), message, 'move it to a <link>');
     return [];
   }
   return [

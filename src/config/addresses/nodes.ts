@@ -7,7 +7,6 @@ import { ADDRESS, ALTNAME } from '../grammar/nodes.ts';
 import type { HeartbeatConfig, NodeAddress } from '../model.ts';
 import { isSameNode } from '../node-names.ts';
 import { type Attributes, readAttributes } from '../reading/attributes.ts';
-import { expectNoChildren } from '../reading/children.ts';
 import type { Problems } from '../reading/problems.ts';
 import type { ListedAddress } from './lists.ts';
 
@@ -47,8 +46,7 @@ export function readAddresses(
     const link = attributes.text('link');
     const ip = readIp(attributes, 'ip');
     const own = attributes.integer('port', port);
-    attributes.finish();
-    expectNoChildren(child, problems);
+    attributes.finishLeaf();
     return { at: child.at, link, ip, port: own };
   });
   const given = node.text('address');
@@ -72,8 +70,7 @@ export function readAddresses(
 function readAltname(element: XmlElement, label: string, problems: Problems): void {
   const attributes = readAttributes(element, `${label}, <altname>`, problems, ALTNAME);
   attributes.required('name');
-  attributes.finish();
-  expectNoChildren(element, problems);
+  attributes.finishLeaf();
 }
 
 function readIp(attributes: Attributes, name: string): string | undefined {

@@ -1,8 +1,8 @@
 /** `<fencedevices>` and `<fence_daemon>`: the devices that fence nodes, and the delays before fencing. */
-import { durationHelp, parseDuration } from '#src/base/duration.ts';
+import { durationHelp, parseDuration, SECOND } from '#src/base/duration.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { FENCE_LOOP_LIMIT } from '#src/config/defaults.ts';
-import type { XmlElement } from '#src/config/xml/element.ts';
+import { attributePlace, emptyElement, type XmlElement } from '#src/config/xml/element.ts';
 import {
   FENCE_ACTIONS,
   FENCE_DAEMON,
@@ -27,7 +27,6 @@ export interface FenceDeviceTemplate {
   readonly attributes: Readonly<Record<string, string>>;
 }
 
-const SECOND = 1000;
 const DEFAULT_TIMEOUT: Millis = 60 * SECOND;
 /** Password parameters. fence-agents also accepts each as `NAME_script`, a program that prints the value. */
 const PASSWORD = /^(passwd|password|snmp_priv_passwd|snmp_priv_password)$/;
@@ -53,7 +52,7 @@ export function readFenceDevices(
     }
     warnAboutAgent(attributes, agent, dangerous);
     const action = readAction(attributes);
-    const timeout = readTimeout(attributes, DEFAULT_TIMEOUT);
+    const timeout = attributes.duration('timeout', DEFAULT_TIMEOUT);
     const rest = readAgentAttributes(attributes);
     expectNoChildren(child, problems);
     if (name === undefined) continue;
@@ -82,11 +81,10 @@ function warnAboutAgent(
 ): void {
   if (agent === undefined) return;
   const idle = idleAgent(agent);
-  if (idle?.pretends === true) {
-    const { element, label } = attributes;
-    const at = attributes.get('agent')?.at ?? element.at;
-    dangerous({ at, path: element.path }, `${label}: ${agent} ${idle.does}`, idle.wayOut);
-  } else if (idle !== undefined) attributes.warning('agent', `${agent} ${idle.does}`, idle.wayOut);
+  const { element, label } = attributes;
+  if (idle?.pretends === true)
+    dangerous(attributePlace(element, 'agent'), `${label}: ${agent} ${idle.does}`, idle.wayOut);
+  else if (idle !== undefined) attributes.warning('agent', `${agent} ${idle.does}`, idle.wayOut);
   if (!leavesRunning(agent)) return;
   const message = `${agent} only cuts off storage access, so the node keeps running and keeps its addresses`;
   attributes.warning('agent', message, 'add a method that powers off the node');
@@ -124,10 +122,6 @@ function readFenceAction(attributes: Attributes, name: string): string | undefin
   return action;
 }
 
-export function readTimeout<F extends Millis | undefined>(attributes: Attributes, fallback: F): Millis | F {
-  return attributes.duration('timeout', fallback);
-}
-
 /** Attributes passed unchanged to the fence agent. It reads one per line, so values must not contain line breaks. */
 export function readAgentAttributes(attributes: Attributes): Readonly<Record<string, string>> {
   const rest = attributes.rest();
@@ -147,8 +141,8 @@ export function readFenceDaemon(
   cluster: XmlElement,
   problems: Problems,
 ): { readonly fencing: FencingConfig; readonly cleanStart: boolean } {
-  const bare: XmlElement = { ...cluster, name: 'fence_daemon', attributes: new Map(), children: [] };
-  const attributes = readAttributes(element ?? bare, '<fence_daemon>', problems, FENCE_DAEMON);
+  const daemon = element ?? emptyElement('fence_daemon', cluster);
+  const attributes = readAttributes(daemon, '<fence_daemon>', problems, FENCE_DAEMON);
   const postFailDelay = readPostDelay(attributes, 'post_fail_delay', 'remove it');
   const startup = 'to avoid fencing nodes that never joined, use <cman startup_fencing="no"/>';
   const postJoinDelay = readPostDelay(attributes, 'post_join_delay', startup);
@@ -163,8 +157,7 @@ export function readFenceDaemon(
     ...(loopLimit !== FENCE_LOOP_LIMIT && { loopLimit }),
   };
   const cleanStart = attributes.flag('clean_start', false);
-  attributes.finish();
-  expectNoChildren(element ?? bare, problems);
+  attributes.finishLeaf();
   return { fencing, cleanStart };
 }
 

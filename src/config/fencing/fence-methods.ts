@@ -10,7 +10,6 @@ import {
   type FenceDeviceTemplate,
   readAction,
   readAgentAttributes,
-  readTimeout,
   readUnfenceAction,
 } from './fence-devices.ts';
 import type { DeviceUse } from './fence-places.ts';
@@ -139,15 +138,11 @@ function readDevice(
   only?: 'on',
 ): FenceDevice | undefined {
   const { problems, devices } = context;
-  const attributes = readAttributes(
-    element,
-    `device "${element.attributes.get('name')?.value ?? ''}" of node "${node}"`,
-    problems,
-    only === undefined ? DEVICE : UNFENCE_DEVICE,
-  );
+  const label = `device "${element.attributes.get('name')?.value ?? ''}" of node "${node}"`;
+  const attributes = readAttributes(element, label, problems, only === undefined ? DEVICE : UNFENCE_DEVICE);
   const name = attributes.labelled();
   const action = only === undefined ? readAction(attributes) : readUnfenceAction(attributes);
-  const timeout = readTimeout(attributes, undefined);
+  const timeout = attributes.duration('timeout', undefined);
   const own = readAgentAttributes(attributes);
   expectNoChildren(element, problems);
   const template = name === undefined ? undefined : devices.get(name);

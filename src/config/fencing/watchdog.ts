@@ -1,16 +1,13 @@
 /** `<watchdog>`, `<bmc_timer>`, and checks for nodes that are fenced by their own watchdog (`<method name="self">`). */
-import { formatDuration } from '#src/base/duration.ts';
+import { formatDuration, SECOND } from '#src/base/duration.ts';
 import type { Millis } from '#src/base/ports.ts';
-import { BMC_TIMER, IPMI_DEVICE } from '#src/config/grammar/watchdog.ts';
-import type { XmlElement } from '#src/config/xml/element.ts';
+import { BMC_TIMER, IPMI_DEVICE, WATCHDOG } from '#src/config/grammar/watchdog.ts';
+import { attributePlace, findElements, type XmlElement } from '#src/config/xml/element.ts';
 import { DEFAULT_DEADTIME, DEFAULT_WATCHDOG, SLOW_WATCHDOG } from '../defaults.ts';
-import { WATCHDOG } from '../grammar/watchdog.ts';
 import type { BmcTimerConfig, HeartbeatConfig, NodeConfig, QuorumConfig, WatchdogConfig } from '../model.ts';
 import { readAttributes } from '../reading/attributes.ts';
-import { expectNoChildren } from '../reading/children.ts';
 import type { Problems } from '../reading/problems.ts';
 
-const SECOND = 1000;
 export const DEFAULT_DEVICE = '/dev/watchdog';
 
 /** A lease replaces `deadtime` and `no_quorum_grace`, so it is the default only if neither has been raised. */
@@ -22,9 +19,7 @@ export function readWatchdog(
 ): WatchdogConfig | undefined {
   if (element === undefined) return undefined;
   const attributes = readAttributes(element, '<watchdog>', problems, WATCHDOG);
-  const device = attributes.text('device') ?? DEFAULT_DEVICE;
-  if (!device.startsWith('/'))
-    attributes.wrong('device', `device must be an absolute path, not "${device}"`, DEFAULT_DEVICE);
+  const device = attributes.path('device', DEFAULT_DEVICE) ?? DEFAULT_DEVICE;
   const hasOwnTimes =
     element.attributes.has('timeout') ||
     element.attributes.has('lease') ||
@@ -34,8 +29,7 @@ export function readWatchdog(
   if (timeout % SECOND !== 0)
     attributes.error('timeout', `timeout must be a whole number of seconds, not ${formatDuration(timeout)}`);
   const lease = attributes.duration('lease', defaults.lease);
-  attributes.finish();
-  expectNoChildren(element, problems);
+  attributes.finishLeaf();
   return { device, timeout, ...(lease > 0 && { lease }) };
 }
 
@@ -73,16 +67,16 @@ interface SelfSurroundings {
 export function checkSelfFencing(cluster: XmlElement, rest: SelfSurroundings, problems: Problems): void {
   const { quorum, watchdog } = rest;
   const cman = cluster.children.find(({ attributes }) => attributes.has('no_quorum_policy'));
-  const policy = cman?.attributes.get('no_quorum_policy');
+  const policy = cman && attributePlace(cman, 'no_quorum_policy');
   if (quorum.noQuorumPolicy === 'self-fence' && watchdog === undefined) {
-    const place = { at: policy?.at ?? cluster.at, path: cman?.path ?? cluster.path };
     problems.error(
-      place,
+      policy ?? cluster,
       '<cman>: no_quorum_policy="self-fence" requires a watchdog',
       'add <watchdog/>, or use no_quorum_policy="stop"',
     );
   }
-  const [first] = selfMethods(cluster);
+  const methods = findElements(cluster, 'clusternodes', 'clusternode', 'fence', 'method');
+  const first = methods.find(({ attributes }) => attributes.get('name')?.value.trim() === SELF_METHOD);
   if (first === undefined) return;
   if (quorum.twoNode) {
     const message = 'method "self" cannot be used with two nodes, because neither has a majority alone';
@@ -92,19 +86,10 @@ export function checkSelfFencing(cluster: XmlElement, rest: SelfSurroundings, pr
     problems.error(first, 'method "self" requires a watchdog on every node', 'add <watchdog/>');
   }
   if (quorum.noQuorumPolicy === 'freeze') {
-    const place = policy === undefined || cman === undefined ? first : { at: policy.at, path: cman.path };
     const message =
       'method "self" conflicts with no_quorum_policy="freeze": the watchdog would reset the frozen node';
-    problems.error(place, message, 'set no_quorum_policy="stop" or "self-fence" on <cman>');
+    problems.error(policy ?? first, message, 'set no_quorum_policy="stop" or "self-fence" on <cman>');
   }
-}
-
-function selfMethods(cluster: XmlElement): readonly XmlElement[] {
-  const inside = (elements: readonly XmlElement[], name: string): readonly XmlElement[] =>
-    elements.flatMap(({ children }) => children.filter((child) => child.name === name));
-  const nodes = inside(inside([cluster], 'clusternodes'), 'clusternode');
-  const methods = inside(inside(nodes, 'fence'), 'method');
-  return methods.filter(({ attributes }) => attributes.get('name')?.value.trim() === SELF_METHOD);
 }
 
 /** The method that needs no device, because the node's own watchdog resets it. */
@@ -116,13 +101,10 @@ export function readBmcTimer(
 ): BmcTimerConfig | undefined {
   if (element === undefined) return undefined;
   const attributes = readAttributes(element, '<bmc_timer>', problems, BMC_TIMER);
-  const device = attributes.text('device') ?? IPMI_DEVICE;
-  if (!device.startsWith('/'))
-    attributes.wrong('device', `device must be an absolute path, not "${device}"`, IPMI_DEVICE);
+  const device = attributes.path('device', IPMI_DEVICE) ?? IPMI_DEVICE;
   // Opening a watchdog device would start a timer that resets the host.
-  else if (device.startsWith('/dev/watchdog'))
+  if (device.startsWith('/dev/watchdog'))
     attributes.wrong('device', `device must be an IPMI device, not the watchdog ${device}`, IPMI_DEVICE);
-  attributes.finish();
-  expectNoChildren(element, problems);
+  attributes.finishLeaf();
   return { device };
 }

@@ -1,4 +1,6 @@
 /** The grammar of `<heartbeat>`, `<cman>` and `<witness>`: heartbeats and quorum. */
+
+import { HOUR, SECOND } from '#src/base/duration.ts';
 import {
   choice,
   element,
@@ -15,11 +17,9 @@ import {
 } from './rules.ts';
 
 const OWN = 'Picket handles this automatically';
-const SECOND = 1000;
-const HOUR = 3600 * SECOND;
 const NO_DISK = 'quorum disks are not supported; use a <witness> on a third host as a tiebreaker';
-const UNICAST = { multicast: 'heartbeats are sent to each node by unicast' };
 const TO_EACH = 'heartbeats are sent to each node by unicast';
+const UNICAST = { multicast: TO_EACH };
 const TIMINGS = 'configure timings in <heartbeat>';
 /** IANA's port for `ha-cluster`, which Heartbeat uses. */
 export const DEFAULT_PORT = 694;
@@ -73,7 +73,7 @@ export const CMAN = element(
       keyfile: 'set auth on <heartbeat> instead',
       quorum_dev_poll: NO_DISK,
       nodename: 'the node is identified by its host name or on the command line',
-      transport: 'heartbeats are sent to each node by unicast',
+      transport: TO_EACH,
       shutdown_timeout: OWN,
       ccsd_poll: OWN,
       cluster_id: OWN,

@@ -1,6 +1,9 @@
 /** The grammar of `<clusternodes>`, `<fencedevices>` and `<fence_daemon>`: the nodes, and how each is fenced. */
+
+import { HOUR, SECOND } from '#src/base/duration.ts';
 import {
   choice,
+  type ElementRule,
   either,
   element,
   FLAG,
@@ -15,9 +18,6 @@ import {
   time,
   type ValueRule,
 } from './rules.ts';
-
-const SECOND = 1000;
-const HOUR = 3600 * SECOND;
 
 export const FENCE_ACTIONS = ['reboot', 'off', 'on'] as const;
 /** Aliases for these actions, used by storage and network agents and by old power agents. */
@@ -48,35 +48,21 @@ export const ALTNAME = element({
   }),
 });
 
-export const DEVICE = element(
-  {
-    name: must(LABEL),
-    action: may(ACTION),
-    option: may(ACTION),
-    timeout: may(time(SECOND, HOUR)),
-  },
-  { open: true },
-);
+function deviceSettings(action: ValueRule): ElementRule['attributes'] {
+  return { action: may(action), option: may(action), timeout: may(time(SECOND, HOUR)) };
+}
+
+export const DEVICE = element({ name: must(LABEL), ...deviceSettings(ACTION) }, { open: true });
 
 const UNFENCE_ACTION: ValueRule = { kind: 'choice', choices: ['on'], formerly: ['enable'] };
 
 /** A device in `<unfence>`. It differs from a device in `<method>` only in its action. */
 export const UNFENCE_DEVICE = element(
-  {
-    name: must(LABEL),
-    action: may(UNFENCE_ACTION),
-    option: may(UNFENCE_ACTION),
-    timeout: may(time(SECOND, HOUR)),
-  },
+  { name: must(LABEL), ...deviceSettings(UNFENCE_ACTION) },
   { open: true },
 );
 
-export const METHOD = element(
-  {
-    name: must(LABEL),
-  },
-  { children: { device: stands('any', DEVICE) } },
-);
+export const METHOD = element({ name: must(LABEL) }, { children: { device: stands('any', DEVICE) } });
 
 export const FENCE = element({}, { children: { method: stands('any', METHOD) } });
 
@@ -107,13 +93,7 @@ export const CLUSTERNODE = element(
 export const CLUSTERNODES = element({}, { children: { clusternode: stands('some', CLUSTERNODE) } });
 
 export const FENCEDEVICE = element(
-  {
-    name: must(LABEL),
-    agent: must(TEXT),
-    action: may(ACTION),
-    option: may(ACTION),
-    timeout: may(time(SECOND, HOUR)),
-  },
+  { name: must(LABEL), agent: must(TEXT), ...deviceSettings(ACTION) },
   { open: true },
 );
 

@@ -1,8 +1,7 @@
 /** The grammar of `<notify>` and `<alert>`: where events and alerts are sent. */
-import { choice, element, may, must, NAME, PATH, TEXT, time } from './rules.ts';
 
-const SECOND = 1000;
-const DAY = 86_400 * SECOND;
+import { DAY, SECOND } from '#src/base/duration.ts';
+import { choice, element, may, must, NAME, PATH, TEXT, time } from './rules.ts';
 
 export const NOTIFY = element({
   program: may(PATH),

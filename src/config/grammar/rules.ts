@@ -3,7 +3,7 @@
  * the reference are all derived from these rules, so they cannot diverge. The texts of the reference are in
  * tools/grammar/descriptions.ts.
  */
-import type { DurationStyle } from '#src/base/duration.ts';
+import { type DurationStyle, SECOND } from '#src/base/duration.ts';
 import type { Millis } from '#src/base/ports.ts';
 
 export type ValueRule =
@@ -59,7 +59,6 @@ export const PATH: ValueRule = { kind: 'path' };
 export const FACTOR: ValueRule = { kind: 'factor' };
 export const FLAG: ValueRule = { kind: 'flag' };
 
-const SECOND = 1000;
 /** The longest delay that a timer supports, which is far beyond any useful value. */
 const LONGEST_WAIT: Millis = 24 * 24 * 3600 * SECOND;
 

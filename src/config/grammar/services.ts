@@ -1,4 +1,6 @@
 /** The grammar of `<rm>`: failover domains, services, guests, and the attributes common to all resources. */
+
+import { DAY, SECOND } from '#src/base/duration.ts';
 import {
   choice,
   either,
@@ -19,8 +21,6 @@ import {
 } from './rules.ts';
 
 const OWN = 'Picket handles this automatically';
-const SECOND = 1000;
-const DAY = 24 * 3600 * SECOND;
 const TEN_YEARS = 3650 * DAY;
 
 export const READ_AS = ['rgmanager', 'picket'] as const;

@@ -1,4 +1,6 @@
 /** The grammar of `<watchdog>`, which resets an unhealthy node, and of `<bmc_timer>`. */
+
+import { HOUR, SECOND } from '#src/base/duration.ts';
 import { element, may, PATH, time } from './rules.ts';
 
 export const IPMI_DEVICE = '/dev/ipmi0';
@@ -7,9 +9,6 @@ export const IPMI_DEVICE = '/dev/ipmi0';
 export const BMC_TIMER = element({
   device: may(PATH),
 });
-
-const SECOND = 1000;
-const HOUR = 3600 * SECOND;
 
 export const WATCHDOG = element({
   device: may(PATH),

@@ -1,5 +1,5 @@
 /** `<heartbeat>`: the heartbeat interval, failure detection timeouts and links. */
-import { formatDuration } from '#src/base/duration.ts';
+import { formatDuration, SECOND } from '#src/base/duration.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { emptyElement, type XmlElement } from '#src/config/xml/element.ts';
 import { DEFAULT_DEADTIME, DEFAULT_KEEPALIVE, SLOW_KEEPALIVE } from '../defaults.ts';
@@ -10,7 +10,6 @@ import { readChildren } from '../reading/children.ts';
 import type { Problems } from '../reading/problems.ts';
 import { readPing } from './ping.ts';
 
-const SECOND = 1000;
 const RESTART_HOLD = 30 * SECOND;
 
 /** `links` is empty if the file defines none. Without a `<heartbeat>`, problems are reported at `<cluster>`. */
@@ -28,18 +27,10 @@ export function readHeartbeat(
     problems.warning(element ?? cluster, message, 'reduce keepalive');
   }
   const port = attributes.integer('udpport', DEFAULT_PORT);
-  const auth = attributes.text('auth') ?? DEFAULT_AUTH;
-  if (!auth.startsWith('/'))
-    attributes.wrong(
-      'auth',
-      `auth must be an absolute path, not "${auth}"`,
-      'specify the path of the key file',
-    );
+  const auth = attributes.path('auth', 'specify the path of the key file') ?? DEFAULT_AUTH;
   const restartHold = attributes.duration('restart_hold', RESTART_HOLD);
   const fastDeath = attributes.flag('fast_death', false);
-  const fast = attributes.flag('fast_failover', timings.deadtime <= DEFAULT_DEADTIME) && {
-    fastFailover: true as const,
-  };
+  const fastFailover = attributes.flag('fast_failover', timings.deadtime <= DEFAULT_DEADTIME);
   attributes.accept('addresses');
   attributes.finish();
   const { link, ping } = readChildren(element ?? bare, HEARTBEAT, problems);
@@ -48,7 +39,7 @@ export function readHeartbeat(
     ...timings,
     restartHold,
     fastDeath,
-    ...fast,
+    ...(fastFailover && { fastFailover }),
     port,
     auth,
     ...links,

@@ -1,6 +1,6 @@
 /** `<clusternodes>`: the cluster's nodes, their addresses and their fence methods. */
 
-import type { XmlElement } from '#src/config/xml/element.ts';
+import { attributePlace, type XmlElement } from '#src/config/xml/element.ts';
 import { type ListedAddress, reportUnknownNodes } from '../addresses/lists.ts';
 import { checkUniqueAddresses, type NodeDraft, readAddresses, resolveAddresses } from '../addresses/nodes.ts';
 import { type FenceContext, readFence, readUnfence } from '../fencing/fence-methods.ts';
@@ -10,6 +10,8 @@ import type { HeartbeatConfig, NodeConfig } from '../model.ts';
 import { type Attributes, readAttributes } from '../reading/attributes.ts';
 import { readChildren } from '../reading/children.ts';
 import type { Problems } from '../reading/problems.ts';
+
+type Draft = NodeDraft & Omit<NodeConfig, 'addresses'>;
 
 /** The largest number of nodes that has been tested. */
 const TESTED_NODES = 32;
@@ -32,17 +34,12 @@ export function readNodes(
     return { nodes: [], links: heartbeat.links };
   }
   readAttributes(element, '<clusternodes>', problems, CLUSTERNODES).finish();
-  const drafts: (NodeDraft & Pick<NodeConfig, 'id' | 'votes' | 'fence' | 'unfence' | 'ignoreHardware'>)[] =
-    [];
+  const drafts: Draft[] = [];
   const { clusternode } = readChildren(element, CLUSTERNODES, problems);
   const freeIds = idsNotIn(clusternode);
   for (const child of clusternode) {
-    const attributes = readAttributes(
-      child,
-      `node "${child.attributes.get('name')?.value ?? ''}"`,
-      problems,
-      CLUSTERNODE,
-    );
+    const label = `node "${child.attributes.get('name')?.value ?? ''}"`;
+    const attributes = readAttributes(child, label, problems, CLUSTERNODE);
     attributes.name();
     const id = readId(attributes, freeIds);
     const votes = attributes.integer('votes', 1);
@@ -95,14 +92,10 @@ function readId(attributes: Attributes, free: Iterator<number>): number | undefi
 /** Yields the free IDs in ascending order. */
 function* idsNotIn(nodes: readonly XmlElement[]): Generator<number, number> {
   const taken = new Set(nodes.map(({ attributes }) => Number(attributes.get('nodeid')?.value)));
-  let id = 0;
-  for (;;) {
-    id += 1;
-    if (!taken.has(id)) yield id;
-  }
+  for (let id = 1; ; id += 1) if (!taken.has(id)) yield id;
 }
 
-function checkUnique(drafts: readonly (NodeDraft & Pick<NodeConfig, 'id'>)[], problems: Problems): void {
+function checkUnique(drafts: readonly Draft[], problems: Problems): void {
   const ids = new Map<number, NodeDraft>();
   const names = new Map<string, NodeDraft>();
   for (const draft of drafts) {
@@ -111,17 +104,13 @@ function checkUnique(drafts: readonly (NodeDraft & Pick<NodeConfig, 'id'>)[], pr
     const sameName = names.get(name.toLowerCase());
     if (sameId === undefined) ids.set(id, draft);
     else if (id !== 0) {
-      const at = element.attributes.get('nodeid')?.at ?? element.at;
       const message = `node "${name}": nodeid ${id} is already used by node "${sameId.name}" on line ${sameId.element.at.line}`;
-      problems.error({ at, path: element.path }, message, 'each node needs a unique nodeid');
+      problems.error(attributePlace(element, 'nodeid'), message, 'each node needs a unique nodeid');
     }
     if (sameName === undefined) names.set(name.toLowerCase(), draft);
     else if (name !== '') {
-      const at = element.attributes.get('name')?.at ?? element.at;
-      problems.error(
-        { at, path: element.path },
-        `node "${name}": the name is already used on line ${sameName.element.at.line}`,
-      );
+      const message = `node "${name}": the name is already used on line ${sameName.element.at.line}`;
+      problems.error(attributePlace(element, 'name'), message);
     }
   }
 }

@@ -6,27 +6,32 @@ import { canonicalIp, unusableIp } from '#src/base/address.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { PING } from '../grammar/links.ts';
 import type { NodeConfig, QuorumConfig } from '../model.ts';
-import { readAttributes } from '../reading/attributes.ts';
-import { expectNoChildren } from '../reading/children.ts';
+import { type Attributes, readAttributes } from '../reading/attributes.ts';
 import type { Problems } from '../reading/problems.ts';
 
 export function readPing(elements: readonly XmlElement[], problems: Problems): readonly string[] {
   const targets: string[] = [];
   for (const element of elements) {
     const attributes = readAttributes(element, '<ping>', problems, PING);
-    const text = attributes.required('address');
-    attributes.finish();
-    expectNoChildren(element, problems);
-    if (text === undefined) continue;
-    const ip = canonicalIp(text);
-    const useless = ip === undefined ? undefined : unusableIp(ip);
-    if (ip === undefined)
-      attributes.error('address', `"${text}" is not an IP address`, 'host names are not resolved');
-    else if (useless !== undefined) attributes.error('address', `${ip} cannot be a ping target: ${useless}`);
-    else if (targets.includes(ip)) attributes.error('address', `${ip} is listed twice`);
+    const ip = readRemoteAddress(attributes, 'a ping target');
+    attributes.finishLeaf();
+    if (ip === undefined) continue;
+    if (targets.includes(ip)) attributes.error('address', `${ip} is listed twice`);
     else targets.push(ip);
   }
   return targets;
+}
+
+/** Reads the required attribute `address` of a host outside the cluster. `role` completes "cannot be". */
+export function readRemoteAddress(attributes: Attributes, role: string): string | undefined {
+  const text = attributes.required('address');
+  if (text === undefined) return undefined;
+  const ip = canonicalIp(text);
+  const why = ip && unusableIp(ip);
+  if (ip === undefined)
+    attributes.error('address', `"${text}" is not an IP address`, 'host names are not resolved');
+  else if (why !== undefined) attributes.error('address', `${ip} cannot be ${role}: ${why}`);
+  return why === undefined ? ip : undefined;
 }
 
 /** Warns about a `<ping>` that has no effect, or whose target proves nothing. */

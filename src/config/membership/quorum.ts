@@ -19,10 +19,9 @@ export interface QuorumSurroundings {
 export function readQuorum(
   element: XmlElement | undefined,
   cluster: XmlElement,
-  surroundings: QuorumSurroundings,
+  { nodes, cleanStart, witness, deadtime }: QuorumSurroundings,
   problems: Problems,
 ): QuorumConfig {
-  const { nodes, cleanStart, witness } = surroundings;
   const bare = emptyElement('cman', cluster);
   const attributes = readAttributes(element ?? bare, '<cman>', problems, CMAN);
   const votes = {
@@ -35,17 +34,13 @@ export function readQuorum(
     problems.warning({ at, path }, message, 'remove votes="0" from the nodes');
   }
   const disk = cluster.children.some(({ name }) => name === 'quorumd');
-  const twoNode = readTwoNode(attributes, nodes, { witness, disk }, problems);
-  const expectedVotes = readExpectedVotes(attributes, { ...votes, disk }, twoNode, problems);
+  const twoNode = readTwoNode(attributes, nodes, { witness, disk });
+  const expectedVotes = readExpectedVotes(attributes, { ...votes, disk }, twoNode);
   const waitForAll = attributes.flag('wait_for_all', twoNode);
   if (!waitForAll && twoNode) {
-    const place = {
-      at: attributes.get('wait_for_all')?.at ?? attributes.element.at,
-      path: attributes.element.path,
-    };
     const message =
-      '<cman>: wait_for_all="no" is not supported in this version; a node that starts alone still waits for its peer';
-    problems.warning(place, message, 'run picket confirm-down NODE to end the wait');
+      'wait_for_all="no" is not supported in this version; a node that starts alone still waits for its peer';
+    attributes.warning('wait_for_all', message, 'run picket confirm-down NODE to end the wait');
   }
   const startupFencing = attributes.flag('startup_fencing', !cleanStart);
   if (cleanStart && startupFencing) {
@@ -55,8 +50,7 @@ export function readQuorum(
       'keep one of them',
     );
   }
-  const grace = surroundings.deadtime;
-  const noQuorumGrace = attributes.duration('no_quorum_grace', grace);
+  const noQuorumGrace = attributes.duration('no_quorum_grace', deadtime);
   const noQuorumPolicy = attributes.choice(
     'no_quorum_policy',
     NO_QUORUM_POLICIES,
@@ -64,15 +58,7 @@ export function readQuorum(
   );
   attributes.finish();
   readChildren(element ?? bare, CMAN, problems);
-  return {
-    twoNode,
-    expectedVotes,
-    waitForAll,
-    startupFencing,
-    noQuorumGrace,
-    noQuorumPolicy,
-    witness,
-  };
+  return { twoNode, expectedVotes, waitForAll, startupFencing, noQuorumGrace, noQuorumPolicy, witness };
 }
 
 /**
@@ -95,7 +81,6 @@ function readTwoNode(
   attributes: Attributes,
   nodes: readonly NodeConfig[],
   { witness, disk }: { readonly witness: WitnessConfig | undefined; readonly disk: boolean },
-  problems: Problems,
 ): boolean {
   const possible = nodes.length === 2 && pairOf(nodes).length > 0;
   const configured = attributes.flag('two_node', undefined);
@@ -127,13 +112,8 @@ function readTwoNode(
     return false;
   }
   if (wanted === false && possible) {
-    const at = attributes.get('two_node')?.at ?? attributes.element.at;
-    const message = '<cman>: without two_node, the loss of either node stops all services';
-    problems.warning(
-      { at, path: attributes.element.path },
-      message,
-      'use two_node="yes" for two nodes with fencing',
-    );
+    const message = 'without two_node, the loss of either node stops all services';
+    attributes.warning('two_node', message, 'use two_node="yes" for two nodes with fencing');
   }
   return wanted ?? possible;
 }
@@ -142,7 +122,6 @@ function readExpectedVotes(
   attributes: Attributes,
   { nodes, witness, disk }: { readonly nodes: number; readonly witness: number; readonly disk: boolean },
   twoNode: boolean,
-  problems: Problems,
 ): number {
   const votes = nodes + witness;
   const sum = witness === 0 ? "the sum of the nodes' votes" : 'the sum of the node and witness votes';
@@ -167,10 +146,9 @@ function readExpectedVotes(
     const message = `expected_votes is so high that all nodes together (${nodes} votes) would not have quorum`;
     attributes.error('expected_votes', message, 'remove the attribute');
   } else if (given > votes) {
-    const at = attributes.get('expected_votes')?.at ?? attributes.element.at;
-    const message = `<cman>: expected_votes is greater than ${votes}, ${sum}`;
-    problems.warning(
-      { at, path: attributes.element.path },
+    const message = `expected_votes is greater than ${votes}, ${sum}`;
+    attributes.warning(
+      'expected_votes',
       message,
       'the cluster tolerates fewer node failures; remove the attribute',
     );

@@ -2,7 +2,7 @@
 import { durationHelp, formatDuration, parseDuration } from '#src/base/duration.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { didYouMean, suggestion } from '#src/base/suggest.ts';
-import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
+import { attributePlace, type XmlAttribute, type XmlElement } from '#src/config/xml/element.ts';
 import type { AttributeRule, ElementRule, ValueRule } from '../grammar/rules.ts';
 import {
   isWhole,
@@ -13,6 +13,7 @@ import {
   parseFlag,
   splitWords,
 } from './attribute-values.ts';
+import { expectNoChildren } from './children.ts';
 import { MOST_PROBLEMS, type Problems } from './problems.ts';
 
 const NAME_HELP = `use at most ${LONGEST_NAME} letters, digits and . _ - + @`;
@@ -35,6 +36,8 @@ export interface Attributes {
   name(name?: string): string | undefined;
   /** An optional list of names, without duplicates. */
   names(name: string): readonly string[];
+  /** Returns a relative path too, after reporting it. */
+  path(name: string, hint?: string): string | undefined;
   /** A required display name. */
   labelled(name?: string): string | undefined;
   integer<F extends number | undefined>(name: string, fallback: F): number | F;
@@ -52,6 +55,8 @@ export interface Attributes {
   wrong(name: string, message: string, hint?: string): void;
   warning(name: string, message: string, hint?: string): void;
   finish(): void;
+  /** Like `finish`, for an element that must not have children. */
+  finishLeaf(): void;
 }
 
 export function readAttributes(
@@ -71,10 +76,8 @@ export function readAttributes(
   };
   const reporter =
     (report: Problems['error']) =>
-    (name: string, message: string, hint?: string): void => {
-      const at = element.attributes.get(name)?.at ?? element.at;
-      report({ at, path: element.path }, `${label}: ${message}`, hint);
-    };
+    (name: string, message: string, hint?: string): void =>
+      report(attributePlace(element, name), `${label}: ${message}`, hint);
   const wrong = reporter(problems.structural);
   const required = (name: string, hint?: string): string | undefined => {
     const value = text(name);
@@ -109,6 +112,12 @@ export function readAttributes(
       if (invalid === undefined) return all;
       reporter(problems.error)(name, `${name} "${invalid}" is invalid`, NAME_HELP);
       return [];
+    },
+    path(name, hint) {
+      const value = text(name);
+      if (value?.startsWith('/') === false)
+        wrong(name, `${name} must be an absolute path, not "${value}"`, hint);
+      return value;
     },
     labelled: (name = 'name') => readName(name, PATTERNS.label, LONGEST_LABEL, LABEL_HELP),
     integer(name, fallback) {
@@ -171,12 +180,16 @@ export function readAttributes(
         // A suggestion is expensive, and only the first problems are shown.
         const candidates = problems.list.length > 2 * MOST_PROBLEMS ? [] : [...known];
         const free = candidates.filter((name) => !element.attributes.has(name));
-        const useful = free.filter((name) => {
-          return rule.attributes[name]?.ignored === undefined && !name.startsWith('__');
-        });
+        const useful = free.filter(
+          (name) => rule.attributes[name]?.ignored === undefined && !name.startsWith('__'),
+        );
         const hint = didYouMean(found.name, free) ?? suggestion(found.name, useful);
         problems.structural(place, `${label}: unknown attribute "${found.name}"`, hint);
       }
+    },
+    finishLeaf() {
+      this.finish();
+      expectNoChildren(element, problems);
     },
   };
 }
@@ -187,11 +200,9 @@ type Ignored = readonly { readonly name: string; readonly ignored: string }[];
 const ignoredBy = new WeakMap<ElementRule['attributes'], Ignored>();
 
 function ignoredOf(rules: ElementRule['attributes']): Ignored {
-  const found =
-    ignoredBy.get(rules) ??
-    Object.entries(rules).flatMap(([name, { ignored }]) => (ignored === undefined ? [] : { name, ignored }));
-  ignoredBy.set(rules, found);
-  return found;
+  return ignoredBy.getOrInsertComputed(rules, () =>
+    Object.entries(rules).flatMap(([name, { ignored }]) => (ignored === undefined ? [] : { name, ignored })),
+  );
 }
 
 /** Warns about attributes that have no effect, unless they are empty or false. */

@@ -4,11 +4,11 @@
  * settings.
  */
 
-import type { XmlElement } from '#src/config/xml/element.ts';
+import { attributePlace, type XmlElement } from '#src/config/xml/element.ts';
 import { READ_AS } from '../grammar/services.ts';
 import type { DomainEntry } from '../services/domains.ts';
 import type { ServiceEntry } from '../services/services.ts';
-import type { Problems } from './problems.ts';
+import type { Place, Problems } from './problems.ts';
 
 export interface Reading {
   readonly as: (typeof READ_AS)[number];
@@ -81,7 +81,7 @@ function omitsDependMode(attributes: ServiceEntry['attributes']): boolean {
 }
 
 interface Difference {
-  readonly at: { readonly element: XmlElement; readonly attribute?: string };
+  readonly place: Place;
   readonly label: string;
   /** The start of a sentence that is completed by `rgmanager` or `picket`. */
   readonly begin: string;
@@ -107,18 +107,13 @@ export function reportReading(
   ];
   for (const difference of found) {
     if (difference === undefined) continue;
-    const { at, label, begin, rgmanager, picket, own } = difference;
-    const place = at.attribute === undefined ? undefined : at.element.attributes.get(at.attribute);
+    const { place, label, begin, rgmanager, picket, own } = difference;
     const message =
       as === 'picket'
         ? `${label}: ${begin} ${picket}; in rgmanager, ${begin} ${rgmanager}`
         : `${label}: ${begin} ${rgmanager}, as in rgmanager; in a file with <heartbeat>, ${begin} ${picket}`;
     const all = 'set <rm read_as="picket"> or read_as="rgmanager" to choose for the whole file';
-    problems.warning(
-      { at: place?.at ?? at.element.at, path: at.element.path },
-      message,
-      own === undefined ? all : `${own}; ${all}`,
-    );
+    problems.warning(place, message, own === undefined ? all : `${own}; ${all}`);
   }
 }
 
@@ -135,7 +130,7 @@ function failback(
   });
   return (
     open && {
-      at: { element: open.element },
+      place: open.element,
       label: `failoverdomain "${open.domain.name}"`,
       begin: 'services',
       rgmanager: 'move back when a preferred node returns',
@@ -187,9 +182,9 @@ function depend(services: readonly ServiceEntry[]): Difference | undefined {
 function ofService(
   entry: ServiceEntry | undefined,
   attribute: string,
-  meanings: Omit<Difference, 'at' | 'label'>,
+  meanings: Omit<Difference, 'place' | 'label'>,
 ): Difference | undefined {
   if (entry === undefined) return undefined;
   const { element, label } = entry.attributes;
-  return { at: { element, attribute }, label: `${label}: ${attribute}`, ...meanings };
+  return { place: attributePlace(element, attribute), label: `${label}: ${attribute}`, ...meanings };
 }

@@ -5,7 +5,6 @@ import { ACTION, CALLED_ACTIONS, UNCALLED_ACTIONS } from '../grammar/services.ts
 import type { ActionOverride } from '../model.ts';
 import { oneOf } from '../reading/attribute-values.ts';
 import { type Attributes, readAttributes } from '../reading/attributes.ts';
-import { expectNoChildren } from '../reading/children.ts';
 import type { Problems } from '../reading/problems.ts';
 
 export function readActions(
@@ -48,8 +47,7 @@ function readAction(
   const interval = attributes.duration('interval', undefined);
   // A timeout of 0 selects the agent's default. In rgmanager it meant no timeout.
   const timeout = attributes.duration('timeout', undefined) || undefined;
-  attributes.finish();
-  expectNoChildren(element, problems);
+  attributes.finishLeaf();
   if (name === undefined) return [];
   return [{ name: name === 'status' ? 'monitor' : name, depth, interval, timeout }];
 }

@@ -1,6 +1,5 @@
 /** Attributes with the `__` prefix, which control how a resource failure affects the rest of its service. */
 
-import { META_ATTRIBUTES } from '../grammar/services.ts';
 import type { ResourceConfig } from '../model.ts';
 import { parseFlag } from '../reading/attribute-values.ts';
 import type { Attributes } from '../reading/attributes.ts';
@@ -14,47 +13,37 @@ export type Meta = Pick<
 /** The values set on one element. Each is undefined if the element omits it. */
 type GivenMeta = { readonly [K in keyof Meta]: Meta[K] | undefined };
 
-const COUNTERS = [
-  ['__max_restarts', '__restart_expire_time'],
-  ['__max_failures', '__failure_expire_time'],
-] as const;
-
 export function readMeta(attributes: Attributes): GivenMeta {
   // Accepted without effect: Picket always enforces timeouts.
   attributes.flag('__enforce_timeouts', undefined);
-  const given = {
+  return {
     independent: readIndependent(attributes),
     maxRestarts: attributes.integer('__max_restarts', undefined),
     restartExpireTime: attributes.duration('__restart_expire_time', undefined),
     maxFailures: attributes.integer('__max_failures', undefined),
     failureExpireTime: attributes.duration('__failure_expire_time', undefined),
   };
-  return given;
 }
 
 /** Values set where a resource is used override those in its definition. */
-export function mergeMeta(defaults: Meta, ...given: readonly GivenMeta[]): Meta {
-  return given.reduce<Meta>(
-    (meta, more) => ({
-      independent: more.independent ?? meta.independent,
-      maxRestarts: more.maxRestarts ?? meta.maxRestarts,
-      restartExpireTime: more.restartExpireTime ?? meta.restartExpireTime,
-      maxFailures: more.maxFailures ?? meta.maxFailures,
-      failureExpireTime: more.failureExpireTime ?? meta.failureExpireTime,
-    }),
-    defaults,
-  );
+export function mergeMeta(meta: Meta, more: GivenMeta): Meta {
+  return {
+    independent: more.independent ?? meta.independent,
+    maxRestarts: more.maxRestarts ?? meta.maxRestarts,
+    restartExpireTime: more.restartExpireTime ?? meta.restartExpireTime,
+    maxFailures: more.maxFailures ?? meta.maxFailures,
+    failureExpireTime: more.failureExpireTime ?? meta.failureExpireTime,
+  };
 }
 
 /** Warns about counters that have no effect. `attributes` belongs to the element that uses the resource. */
 export function warnAboutCounters(attributes: Attributes, meta: Meta): void {
   const { maxRestarts, restartExpireTime, maxFailures, failureExpireTime } = meta;
   const pairs = [
-    [maxRestarts, restartExpireTime],
-    [maxFailures, failureExpireTime],
+    ['__max_restarts', maxRestarts, '__restart_expire_time', restartExpireTime],
+    ['__max_failures', maxFailures, '__failure_expire_time', failureExpireTime],
   ] as const;
-  for (const [index, [count, time]] of pairs.entries()) {
-    const [counter = '', window = ''] = COUNTERS[index] ?? [];
+  for (const [counter, count, window, time] of pairs) {
     if (count > 0 === time > 0) continue;
     const [alone, other] = count > 0 ? [counter, window] : [window, counter];
     attributes.warning(
@@ -67,10 +56,6 @@ export function warnAboutCounters(attributes: Attributes, meta: Meta): void {
     const hint = 'add __independent_subtree="1", or set max_restarts on the service';
     attributes.warning('__max_restarts', '__max_restarts has no effect without __independent_subtree', hint);
   }
-}
-
-export function acceptMeta(attributes: Attributes): void {
-  attributes.accept(...Object.keys(META_ATTRIBUTES));
 }
 
 /** rgmanager accepts 1, yes, 2 and non-critical. */

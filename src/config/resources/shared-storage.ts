@@ -4,7 +4,7 @@
  * off the node.
  */
 import type { AgentRegistry } from '#src/config/agent.ts';
-import type { XmlElement } from '#src/config/xml/element.ts';
+import { attributePlace, type XmlElement } from '#src/config/xml/element.ts';
 import { keepsPower } from '../fencing/storage-agents.ts';
 import type { ClusterConfig, ResourceConfig } from '../model.ts';
 import { parseFlag } from '../reading/attribute-values.ts';
@@ -30,7 +30,7 @@ export function checkSharedStorage({ cluster, config, agents, report }: SharedSt
   if (locked !== undefined && name !== '' && !FITS.test(name)) {
     const near = name.replaceAll(/[^A-Za-z0-9_-]/g, '-').slice(0, LONGEST);
     report(
-      { at: cluster.attributes.get('name')?.at ?? cluster.at, path: cluster.path },
+      attributePlace(cluster, 'name'),
       `<cluster>: name "${name}" is not valid in the lock table that ${labelOf(locked)} requires`,
       `use at most ${LONGEST} letters, digits, - and _, such as name="${near}"`,
     );
@@ -42,7 +42,7 @@ export function checkSharedStorage({ cluster, config, agents, report }: SharedSt
   if (shared === undefined || !bare) return;
   const daemon = cluster.children.find(({ attributes }) => attributes.has('allow_none')) ?? cluster;
   report(
-    { at: daemon.attributes.get('allow_none')?.at ?? daemon.at, path: daemon.path },
+    attributePlace(daemon, 'allow_none'),
     `<fence_daemon>: allow_none is unsafe with shared storage: if node "${bare.name}" is lost, ${labelOf(shared)} blocks on all nodes`,
     'add <fence><method ...> to each node that has none',
   );

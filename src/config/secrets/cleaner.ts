@@ -5,7 +5,7 @@
 import { mapTexts } from '#src/base/safe-text.ts';
 import { isSecretName, MASK, type Part, replaceParts } from '#src/base/secrets/secret-parts.ts';
 import { createRedactor } from './redactor.ts';
-import { maskSecrets } from './secrets.ts';
+import { type IsSecret, maskSecrets } from './secrets.ts';
 
 export interface Cleaner {
   /** Redacts program output or a log. */
@@ -18,7 +18,7 @@ export interface Cleaner {
 /** A shorter encoded fragment could match unrelated text by chance. */
 const SHORTEST = 8;
 
-export function createCleaner(secrets: readonly string[], secret: (attribute: string) => boolean): Cleaner {
+export function createCleaner(secrets: readonly string[], secret: IsSecret): Cleaner {
   const redactor = createRedactor(secrets.flatMap((one) => [one, ...encodingsOf(one)]));
   const line = (text: string): string => withoutNamed(withoutBase64(redactor.redact(text), redactor.redact));
   const text = (whole: string): string => withoutKeys(whole).split('\n').map(line).join('\n');

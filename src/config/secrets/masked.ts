@@ -5,10 +5,11 @@
  */
 import { HYPHENS, MASK, type Part, replaceParts } from '#src/base/secrets/secret-parts.ts';
 import { createLocator } from '#src/base/xml/positions.ts';
+import { apply } from '#src/base/xml/version.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import { createProblems } from '#src/config/reading/problems.ts';
 import { type RawValue, type ScannedText, type StartTag, scanStartTags } from '#src/config/xml/start-tags.ts';
-import { maskComment, partsOfAttribute } from './secrets.ts';
+import { type IsSecret, maskComment, partsOfAttribute } from './secrets.ts';
 
 export interface Unmasked {
   /** The text with every secret that was found. */
@@ -20,8 +21,6 @@ export interface Unmasked {
   /** Maps the position of a problem in `text` back to the input text. */
   readonly asGiven: (problem: ConfigProblem) => ConfigProblem;
 }
-
-type Secret = (attribute: string) => boolean;
 
 interface Insert extends Part {
   readonly insert: string;
@@ -35,7 +34,7 @@ export function unmask(
   text: string,
   file: string,
   activeText: string | undefined,
-  secret: (attribute: string) => boolean,
+  secret: IsSecret,
 ): Unmasked {
   if (!text.includes(MASK)) return { text, masked: false, problems: [], asGiven: (problem) => problem };
   const problems = createProblems(file);
@@ -51,7 +50,10 @@ export function unmask(
     for (const value of tag.attributes) {
       const parts = hiddenParts(value, secret);
       if (parts.length === 0) continue;
-      if (tag.inComment && restored.some(({ index, length }) => isWithin(value.index, index, length)))
+      if (
+        tag.inComment &&
+        restored.some(({ index, length }) => value.index >= index && value.index < index + length)
+      )
         continue;
       masked = true;
       const found = find(tag, value.name);
@@ -76,7 +78,10 @@ export function unmask(
     return { ...locate(index - bom), by: [...insert].length - length };
   });
   return {
-    text: applied(text, edits),
+    text: apply(
+      text,
+      edits.map(({ index, length, insert }) => ({ at: index, remove: length, insert })),
+    ),
     masked,
     problems: problems.list,
     asGiven: (problem) => longer.reduce(withoutEdit, problem),
@@ -92,10 +97,6 @@ function withoutEdit(
   return { ...problem, column: Math.max(column, problem.column - by) };
 }
 
-function isWithin(index: number, start: number, length: number): boolean {
-  return index >= start && index < start + length;
-}
-
 const HIDDEN = [
   ', as in the output of picket config show',
   'picket config push and picket config diff restore it; in a file that is used directly, enter the real value',
@@ -107,7 +108,7 @@ function sameComments(
   next: ScannedText,
   activeText: string,
   before: ScannedText,
-  secret: (attribute: string) => boolean,
+  secret: IsSecret,
 ): readonly Insert[] {
   const shown = new Map(
     before.comments.map(({ start, end }) => {
@@ -124,16 +125,13 @@ function sameComments(
 
 type Find = (tag: StartTag, attribute: string) => RawValue | string;
 
-function finder(
-  next: readonly StartTag[],
-  before: readonly StartTag[],
-  secret: (attribute: string) => boolean,
-): Find {
+function finder(next: readonly StartTag[], before: readonly StartTag[], secret: IsSecret): Find {
   const withSecrets = (tags: readonly StartTag[]): readonly StartTag[] =>
     tags.filter(({ attributes }) =>
       attributes.some(({ name, raw }) => partsOfAttribute(name, raw, secret).length > 0),
     );
-  const settings = memoized((tag) => settingsText(tag, secret));
+  const known = new Map<StartTag, string>();
+  const settings = (tag: StartTag): string => known.getOrInsertComputed(tag, () => settingsText(tag, secret));
   const identity = (tag: StartTag): string => JSON.stringify([tag.name, tag.label]);
   const whole = (tag: StartTag): string => `${identity(tag)} ${settings(tag)}`;
   const here = (tag: StartTag): string => `${tag.parents} ${whole(tag)}`;
@@ -172,13 +170,8 @@ function finder(
   };
 }
 
-function memoized(work: (tag: StartTag) => string): (tag: StartTag) => string {
-  const known = new Map<StartTag, string>();
-  return (tag) => known.getOrInsertComputed(tag, work);
-}
-
 /** The visible attributes of an element, excluding its name. */
-function settingsText({ attributes }: StartTag, secret: (attribute: string) => boolean): string {
+function settingsText({ attributes }: StartTag, secret: IsSecret): string {
   const open = attributes.filter(({ name }) => name !== 'name' && name !== 'ref' && !secret(name));
   const shown = open.map(
     ({ name, raw }) => `${name}=${replaceParts(raw, partsOfAttribute(name, raw, secret), MASK)}`,
@@ -203,20 +196,9 @@ function secretOf({ attributes }: StartTag, wanted: string): RawValue | undefine
   );
 }
 
-/** `edits` must be in text order. */
-function applied(text: string, edits: readonly Insert[]): string {
-  const parts: string[] = [];
-  let from = 0;
-  for (const { index, length, insert } of edits) {
-    parts.push(text.slice(from, index), insert);
-    from = index + length;
-  }
-  return `${parts.join('')}${text.slice(from)}`;
-}
-
 // The functions below restore the secrets in one masked value: the whole value, or parts of a command.
 
-function hiddenParts({ name, raw }: RawValue, secret: Secret): readonly Part[] {
+function hiddenParts({ name, raw }: RawValue, secret: IsSecret): readonly Part[] {
   if (!raw.includes(MASK)) return [];
   return partsOfAttribute(name, raw, secret).filter((part) => textOf(raw, part) === MASK);
 }
@@ -226,7 +208,7 @@ function restoreParts(
   value: RawValue,
   parts: readonly Part[],
   before: RawValue,
-  secret: Secret,
+  secret: IsSecret,
 ): readonly (Insert | undefined)[] {
   const olds = partsOfAttribute(before.name, before.raw, secret);
   const whole = olds.length === 1 && olds[0]?.length === before.raw.length;

@@ -10,7 +10,7 @@ import { CUT } from '#src/base/safe-text.ts';
 import { MASK, type Part, partsText, replaceParts } from '#src/base/secrets/secret-parts.ts';
 import type { AgentRegistry } from '#src/config/agent.ts';
 import type { ConfigProblem } from '../model.ts';
-import { partsOfAttribute, secretAttributes, secretParts } from './secrets.ts';
+import { type IsSecret, partsOfAttribute, secretAttributes, secretParts } from './secrets.ts';
 
 export interface Redactor {
   secrets(): readonly string[];
@@ -116,7 +116,7 @@ function isWord(text: string, index: number, length: number): boolean {
 }
 
 /** The secrets in a cluster.xml as programs receive them, excluding words that are visible elsewhere in the file. */
-export function secretsOf(text: string, secret: (attribute: string) => boolean): readonly string[] {
+export function secretsOf(text: string, secret: IsSecret): readonly string[] {
   const parts = secretParts(text, secret);
   const values = parts.map(({ index, length }) => {
     const value = withoutEntities(text.slice(index, index + length));
@@ -146,7 +146,7 @@ export function redactProblems(
 /** The secrets in the attributes of one resource or device, excluding words that are visible in its other values. */
 export function secretsAmong(
   attributes: Readonly<Record<string, string>>,
-  secret: (attribute: string) => boolean,
+  secret: IsSecret,
 ): readonly string[] {
   const entries = Object.entries(attributes);
   const values = entries.flatMap(([name, value]) =>

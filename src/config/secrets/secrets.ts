@@ -9,6 +9,8 @@ import {
 } from '#src/base/secrets/secret-parts.ts';
 import type { AgentRegistry } from '#src/config/agent.ts';
 
+export type IsSecret = (attribute: string) => boolean;
+
 /** An attribute and its value, also in comments. Matches only at a word start, because a word may be very long. */
 const ATTRIBUTE = /(?<![\w.:-])([\w.:-]+)(\s*=\s*)("[^"]*"|'[^']*')/g;
 /** Corosync's `<totem token="21000">` is a timeout in ms, not a secret. */
@@ -17,16 +19,16 @@ const COMMENT = '<!--';
 const COMMENT_END = '-->';
 
 /** Masks the attributes that `secret` selects, and secrets inside other values and comments. */
-export function maskSecrets(text: string, secret: (attribute: string) => boolean): string {
+export function maskSecrets(text: string, secret: IsSecret): string {
   return replaceParts(text, secretParts(text, secret), MASK);
 }
 
 /** Masks the inside of a comment as {@link maskSecrets} does. */
-export function maskComment(comment: string, secret: (attribute: string) => boolean): string {
+export function maskComment(comment: string, secret: IsSecret): string {
   return replaceParts(comment, [...inAttributes(comment, secret), ...partsOfComment(comment)], MASK);
 }
 
-export function secretParts(text: string, secret: (attribute: string) => boolean): readonly Part[] {
+export function secretParts(text: string, secret: IsSecret): readonly Part[] {
   const parts = inAttributes(text, secret);
   for (let start = text.indexOf(COMMENT); start >= 0;) {
     const from = start + COMMENT.length;
@@ -40,11 +42,7 @@ export function secretParts(text: string, secret: (attribute: string) => boolean
 }
 
 /** The secret parts of a value, which may be the whole value. */
-export function partsOfAttribute(
-  name: string,
-  value: string,
-  secret: (attribute: string) => boolean,
-): readonly Part[] {
+export function partsOfAttribute(name: string, value: string, secret: IsSecret): readonly Part[] {
   if (value === '' || (name === 'token' && WAIT.test(value))) return [];
   return secret(name) ? [{ index: 0, length: value.length }] : partsOfValue(name, value);
 }
@@ -56,9 +54,7 @@ export function exposure(path: string, mode: number): string | undefined {
 }
 
 /** Returns a test for secret attributes, based on agent metadata and on the attribute name. */
-export function secretAttributes(
-  agents: Pick<AgentRegistry, 'types' | 'find'>,
-): (attribute: string) => boolean {
+export function secretAttributes(agents: Pick<AgentRegistry, 'types' | 'find'>): IsSecret {
   const named = new Set(
     agents.types.flatMap((type) =>
       (agents.find(type)?.attributes ?? []).filter(({ secret }) => secret).map(({ name }) => name),
@@ -69,7 +65,7 @@ export function secretAttributes(
   return (name) => cache.getOrInsertComputed(name, () => named.has(name) || isSecretName(name));
 }
 
-function inAttributes(text: string, secret: (attribute: string) => boolean): Part[] {
+function inAttributes(text: string, secret: IsSecret): Part[] {
   const parts: Part[] = [];
   for (const { 0: whole, 1: name = '', 3: quoted = '', index } of text.matchAll(ATTRIBUTE)) {
     const from = index + whole.length - quoted.length + 1;

@@ -4,7 +4,7 @@ import type { XmlElement } from '#src/config/xml/element.ts';
 import { FAILOVERDOMAIN, FAILOVERDOMAINNODE, FAILOVERDOMAINS } from '../grammar/services.ts';
 import type { FailoverDomain, NodeConfig, ServiceConfig } from '../model.ts';
 import { readAttributes } from '../reading/attributes.ts';
-import { expectNoChildren, readChildren } from '../reading/children.ts';
+import { readChildren } from '../reading/children.ts';
 import { readOldFlag } from '../reading/old-flags.ts';
 import type { Problems } from '../reading/problems.ts';
 import { readFailback } from './failback.ts';
@@ -99,8 +99,7 @@ function readMembers(
     const name = attributes.required('name');
     const priority = attributes.integer('priority', 0);
     const configured = (attributes.text('priority') ?? '0') !== '0';
-    attributes.finish();
-    expectNoChildren(element, problems);
+    attributes.finishLeaf();
     if (name === undefined) continue;
     const node = nodes.idOf(name);
     if (node === undefined) {

@@ -28,3 +28,8 @@ function nameOf(id: string): string {
 export function serviceId(name: string): string {
   return name.includes(':') ? name : `service:${name}`;
 }
+
+/** On the command line, a name without a type refers to a guest if no service has that name. */
+export function candidateIds(name: string): readonly string[] {
+  return name.includes(':') ? [name] : [`service:${name}`, `vm:${name}`];
+}

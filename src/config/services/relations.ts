@@ -26,17 +26,13 @@ const MOST_GUESSES = 20;
 
 function createGuesses(entries: readonly ServiceEntry[]): (id: string) => string | undefined {
   const services = entries.map((entry) => entry.service);
+  const ids = services.map(({ id }) => id);
   let left = MOST_GUESSES;
   return (id) => {
     if (left === 0) return undefined;
     left -= 1;
     const near = serviceNear(id, services);
-    return near === undefined
-      ? suggestion(
-          id,
-          services.map((one) => one.id),
-        )
-      : `did you mean "${near}"?`;
+    return near === undefined ? suggestion(id, ids) : `did you mean "${near}"?`;
   };
 }
 

@@ -1,17 +1,16 @@
 /** `<rm>`: failover domains, resources, services and guests. */
 import { canonicalIp, unusableIp } from '#src/base/address.ts';
-import { durationHelp, parseDuration } from '#src/base/duration.ts';
+import { durationHelp, HOUR, parseDuration } from '#src/base/duration.ts';
 import type { AgentRegistry } from '#src/config/agent.ts';
 import { resourceNames } from '#src/config/grammar/resource-rules.ts';
-import { element as bareRule } from '#src/config/grammar/rules.ts';
+import { element as bareRule, FACTOR } from '#src/config/grammar/rules.ts';
 import { HEALTH, NETWORK_LOSSES, READ_AS, RM } from '#src/config/grammar/services.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { RM_DEFAULTS, SERVICE_DEFAULTS } from '../defaults.ts';
 import { valueError } from '../grammar/fits.ts';
-import { FACTOR } from '../grammar/rules.ts';
 import type { ClusterConfig, HealthCheck, NodeConfig } from '../model.ts';
 import { type Attributes, readAttributes } from '../reading/attributes.ts';
-import { expectNoChildren, readChildren, together } from '../reading/children.ts';
+import { readChildren, together } from '../reading/children.ts';
 import type { Problems } from '../reading/problems.ts';
 import { asRead, type Reading, reportReading } from '../reading/read-as.ts';
 import { readResourceDefaults, withDefaults } from '../resources/resource-defaults.ts';
@@ -37,7 +36,6 @@ export type RmConfig = Pick<
   | 'verifyInterval'
 >;
 
-const HOUR = 3_600_000;
 /** The model omits a protection that is turned off. */
 const PROTECTIONS = {
   overcommit: 1,
@@ -100,22 +98,17 @@ export function readRm(
   reportReading(reading, { domains: [...entries.values()], services: read }, element, problems);
   const domains = [...entries.values()].map(({ domain }) => domain);
   const services = expandInstances(asRead(read, reading), nodes ?? [], domains);
-  const memory = overcommit === undefined ? {} : { overcommit };
-  const network = {
-    ...(onNetworkLoss !== 'warn' && { onNetworkLoss }),
-    ...(networkProbes && { networkProbes }),
-    ...(skipped && { skipNetworkProbes: skipped }),
-  };
-  const trials = trialInterval === 0 ? {} : { trialInterval };
   return {
     domains,
     services,
     health,
     statusPollInterval,
     maxParallel,
-    ...memory,
-    ...network,
-    ...trials,
+    ...(overcommit !== undefined && { overcommit }),
+    ...(onNetworkLoss !== 'warn' && { onNetworkLoss }),
+    ...(networkProbes && { networkProbes }),
+    ...(skipped && { skipNetworkProbes: skipped }),
+    ...(trialInterval !== 0 && { trialInterval }),
     ...(verifyInterval > 0 && { verifyInterval }),
   };
 }
@@ -169,8 +162,7 @@ function readHealth(elements: readonly XmlElement[], problems: Problems): readon
     );
     const timeout = attributes.duration('timeout', TIMEOUT);
     const isDefault = subject?.kind === 'script' && !element.attributes.has('timeout');
-    attributes.finish();
-    expectNoChildren(element, problems);
+    attributes.finishLeaf();
     if (name === undefined || subject === undefined) continue;
     if (checks.some((check) => check.name === name)) {
       attributes.error('name', `the name is already used by another <health>`, TAKEN_HINT);
@@ -183,8 +175,7 @@ function readHealth(elements: readonly XmlElement[], problems: Problems): readon
 function readSubject(attributes: Attributes): Pick<HealthCheck, 'kind' | 'target'> | undefined {
   const given = KINDS.filter((kind) => attributes.text(kind) !== undefined);
   const [kind, second] = given;
-  const script = attributes.text('script') ?? '/';
-  if (!script.startsWith('/')) attributes.wrong('script', `script must be an absolute path, not "${script}"`);
+  attributes.path('script');
   if (kind === undefined) {
     const hint = 'add carrier="INTERFACE", ping="IP" or script="/PATH"';
     attributes.error('name', 'one of carrier, ping or script is required', hint);

@@ -6,6 +6,7 @@ import { RESOURCE_DEFAULTS, SERVICE_DEFAULTS } from '../defaults.ts';
 import {
   DEPEND_MODES,
   HIGHEST_EXCLUSIVE,
+  META_ATTRIBUTES,
   RECOVERIES,
   SERVICE,
   STOP_FAILURES,
@@ -18,7 +19,6 @@ import { type Attributes, readAttributes } from '../reading/attributes.ts';
 import { readOldFlag, warnAboutOldFlag } from '../reading/old-flags.ts';
 import type { Problems } from '../reading/problems.ts';
 import { readActions } from '../resources/actions.ts';
-import { acceptMeta } from '../resources/meta-attributes.ts';
 import { startOrder, withDescendants } from '../resources/order.ts';
 import { isAction } from '../resources/resource-definition.ts';
 import { type ResourceReader, TAKEN_HINT } from '../resources/resources.ts';
@@ -161,7 +161,7 @@ function readGuest(element: XmlElement, attributes: Attributes, context: Service
   const left = [...element.attributes].filter(([name]) => name === 'name' || !attributes.knows(name));
   const { guestAgent } = context;
   attributes.accept(...(guestAgent?.attributes.map((spec) => spec.name) ?? []));
-  acceptMeta(attributes);
+  attributes.accept(...Object.keys(META_ATTRIBUTES));
   const open = guestAgent?.openAttributes === true;
   if (!open) attributes.finish();
   // Drop unknown attributes, which have already been reported.

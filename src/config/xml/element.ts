@@ -23,3 +23,16 @@ export interface XmlElement extends Place {
 export function emptyElement(name: string, { at, path }: XmlElement): XmlElement {
   return { name, attributes: new Map(), children: [], at, path };
 }
+
+/** The position of an attribute's value, or of the element if it lacks that attribute. */
+export function attributePlace(element: XmlElement, name: string): Place {
+  return { at: element.attributes.get(name)?.at ?? element.at, path: element.path };
+}
+
+/** All elements at that path below `element`: `findElements(cluster, 'clusternodes', 'clusternode')`. */
+export function findElements(element: XmlElement, ...path: readonly string[]): readonly XmlElement[] {
+  let found = [element];
+  for (const name of path)
+    found = found.flatMap(({ children }) => children.filter((one) => one.name === name));
+  return found;
+}

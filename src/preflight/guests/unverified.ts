@@ -1,5 +1,6 @@
 /** The findings of guest checks that are only warnings, or that had no result. */
-import type { GuestFinding, GuestNode } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
+import type { GuestNode } from '#src/api/types/guest-results.ts';
 import { warning } from './findings.ts';
 
 export function unverified(what: string, why: string): GuestFinding {

@@ -5,13 +5,12 @@
 import type {
   GuestFinding,
   GuestFit,
-  GuestNode,
-  GuestReport,
   HostDisk,
   HostFits,
   HostGuest,
   HostGuests,
 } from '#src/api/types/guest-checks.ts';
+import type { GuestNode, GuestReport } from '#src/api/types/guest-results.ts';
 import { nearest } from '#src/base/suggest.ts';
 import { commonCpuRemedy, lacksFeatures } from '#src/conditions/cpu-text.ts';
 import { compareHosts } from './comparison.ts';

@@ -1,7 +1,7 @@
 /** `picket guest add`: checks the guest for problems, adds it to cluster.xml, and pushes the result. */
-import type { GuestFinding, GuestReport } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
-import type { GuestAddResult } from '#src/api/types/guest-results.ts';
+import type { GuestAddResult, GuestReport } from '#src/api/types/guest-results.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import { checksum } from '#src/base/checksum.ts';
 import { addGuest } from '#src/config/edit/add-guest.ts';

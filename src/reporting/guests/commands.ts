@@ -3,9 +3,9 @@
  * members could run them, and add a guest to cluster.xml. Any member can handle them, because they make no decision
  * that belongs in the ledger.
  */
-import type { GuestFinding, GuestReport, HostGuest, HostGuests } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding, HostGuest, HostGuests } from '#src/api/types/guest-checks.ts';
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
-import type { GuestsResult } from '#src/api/types/guest-results.ts';
+import type { GuestReport, GuestsResult } from '#src/api/types/guest-results.ts';
 import { waitAtMost } from '#src/base/ports.ts';
 import { mapInSlices } from '#src/base/time-slices.ts';
 import { find, readTree } from '#src/base/xml/tree.ts';

@@ -1,6 +1,6 @@
 /** Checks the managed guests using the libvirt data from all nodes. */
-import type { GuestFinding, GuestNode, GuestReport } from '#src/api/types/guest-checks.ts';
-import type { GuestsResult } from '#src/api/types/guest-results.ts';
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
+import type { GuestNode, GuestReport, GuestsResult } from '#src/api/types/guest-results.ts';
 import { type Finding, finding } from '#src/conditions/findings.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';

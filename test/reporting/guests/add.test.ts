@@ -1,7 +1,8 @@
 /** What prevents `picket guest add`, what --force overrides, and the resulting messages. */
 import { expect, test } from 'vitest';
-import type { GuestFinding, GuestReport } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
+import type { GuestReport } from '#src/api/types/guest-results.ts';
 import { MEMORY } from '#src/cluster/ledger/memory-records.ts';
 import type { NewGuest } from '#src/cluster/reporter/predictions.ts';
 import type { CoreState } from '#src/cluster/reporter/view.ts';

@@ -29,7 +29,7 @@ import { createClock } from '#src/host/clock.ts';
 import { errorCode } from '#src/host/host-error.ts';
 import { CliError } from '../shared/run.ts';
 import { socketPath } from '../shared/socket-path.ts';
-import { print, printError } from '../shared/terminal.ts';
+import { print, printError, printJson, warn } from '../shared/terminal.ts';
 
 export interface BackupOptions extends SettingOptions {
   readonly all?: boolean;
@@ -44,8 +44,6 @@ type Result = { readonly guest: string } & (
   | ({ readonly ok: true } & Captured)
   | { readonly ok: false; readonly error: string }
 );
-
-const warn = (text: string): void => printError(`Warning: ${text}`);
 
 export async function backUpGuests(
   client: ControlClient,
@@ -198,18 +196,9 @@ export async function backUpGuests(
     (await removeOldScratch(createSourcePorts())).forEach(warn);
   }
   const ok = failed().length + damage.size === 0;
-  if (json)
-    print(
-      JSON.stringify({
-        ok,
-        dryRun,
-        target,
-        guests: results,
-        ...(keep !== '' && { removed }),
-        ...(damage.size > 0 && { damage: [...damage] }),
-      }),
-    );
-  return ok ? 0 : 1;
+  if (!json) return ok ? 0 : 1;
+  const details = { ...(keep !== '' && { removed }), ...(damage.size > 0 && { damage: [...damage] }) };
+  return printJson({ ok, dryRun, target, guests: results, ...details }, ok);
 }
 
 async function settingsOf(options: BackupOptions) {

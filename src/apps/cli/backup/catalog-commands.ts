@@ -22,7 +22,7 @@ import { oneLine } from '#src/base/safe-text.ts';
 import { publicTarget } from '#src/config/secrets/backup-credentials.ts';
 import { createClock } from '#src/host/clock.ts';
 import { CliError } from '../shared/run.ts';
-import { print, printError } from '../shared/terminal.ts';
+import { print, printError, printJson, warn } from '../shared/terminal.ts';
 import { table } from '../storage/list-command.ts';
 
 export interface CatalogOptions {
@@ -43,8 +43,6 @@ interface Verdict {
   readonly ok: boolean;
   readonly error?: string;
 }
-
-const warn = (text: string): void => printError(`Warning: ${text}`);
 
 /** No names select all guests. `missing` has a message for each named or, with `client`, scheduled guest without a backup. */
 async function readCatalog(
@@ -73,7 +71,7 @@ export async function listBackups(
     throw new CliError('the arguments must be names of guests. Specify the target with --from', 2);
   const { store, target, backups, missing } = await readCatalog(names, options);
   const ok = missing.length === 0;
-  if (options.json === true) print(JSON.stringify({ ok, target, backups: backups.map(documentOf) }));
+  if (options.json === true) printJson({ ok, target, backups: backups.map(documentOf) });
   else if (backups.length > 0) print(tableOf(backups));
   else if (ok)
     print(`${target} contains no backups. If you expect some, verify that its file system is mounted`);
@@ -127,10 +125,9 @@ export async function verifyBackups(
   await reportFailures(client, failed, () => options.from ?? configuredTarget()).catch(() => {});
   const intact = backups.filter(({ ok }) => ok).length;
   const ok = intact === backups.length;
+  if (options.json === true) return printJson({ ok, backups }, ok);
   print(
-    options.json === true
-      ? JSON.stringify({ ok, backups })
-      : `${intact} intact, ${backups.length - intact} failed${ok ? '' : '. To replace a damaged or missing backup immediately, run: picket guest backup GUEST'}`,
+    `${intact} intact, ${backups.length - intact} failed${ok ? '' : '. To replace a damaged or missing backup immediately, run: picket guest backup GUEST'}`,
   );
   return ok ? 0 : 1;
 }

@@ -2,10 +2,9 @@
 import { type Command, Option } from 'commander';
 import type { ScheduleOptions } from '#src/admin/backup/schedule-settings.ts';
 import { CliError } from '../shared/run.ts';
-import { type End, subcommand } from '../shared/subcommand.ts';
+import { type CliCommand, end, subcommand } from '../shared/subcommand.ts';
 import { planned, repeated } from '../storage/options.ts';
 import type { BackupOptions } from './backup-command.ts';
-import type { CatalogOptions } from './catalog-commands.ts';
 
 const FROM = 'directory on this node, or restic:REPOSITORY (default: the target of the schedule)';
 
@@ -20,13 +19,10 @@ interface HelperOptions {
 }
 
 /** `guest` must already be declared. */
-export function declareBackup(program: Command, end: End): void {
+export function declareBackup(program: CliCommand): void {
   const guest = program.commands.find((one) => one.name() === 'guest') ?? program;
   withSettings(
-    subcommand(
-      guest,
-      'backup [name...]',
-      'back up guests, even while they are running',
+    subcommand(guest, 'backup [name...]', 'back up guests, even while they are running').example(
       'guest backup web0 --to /mnt/backup',
     ),
   )
@@ -47,15 +43,10 @@ export function declareBackup(program: Command, end: End): void {
       guest,
       'schedule [name...]',
       'set up or change the scheduled backups, and test the target from all nodes',
-      'guest schedule --to /mnt/backup',
-    ),
+    ).example('guest schedule --to /mnt/backup'),
   )
     .option('--at <calendar>', 'when a backup is due, as a systemd calendar event (initially 02:00)')
-    .addOption(
-      new Option('--except <guest>', 'omit this guest, and include all others; repeatable').argParser(
-        repeated,
-      ),
-    )
+    .option('--except <guest>', 'omit this guest, and include all others; repeatable', repeated)
     .addOption(new Option('--off', 'end the schedule, and keep its backups and settings').conflicts(settings))
     .action(async (names: readonly string[], options: ScheduleOptions, command: Command) => {
       if (names.length > 0 && (options.all ?? options.except ?? options.off) !== undefined)
@@ -73,6 +64,7 @@ export function declareBackup(program: Command, end: End): void {
       );
     });
 
+  declareCatalog(guest);
   program
     .command('backup-helper', { hidden: true })
     .description('export a guest for the backup command on standard input')
@@ -96,7 +88,7 @@ export function declareBackup(program: Command, end: End): void {
     });
 }
 
-function withSettings(command: Command): Command {
+function withSettings(command: CliCommand): CliCommand {
   return command
     .option('--all', 'back up all guests')
     .option('--to <target>', "directory, or restic:REPOSITORY (default: the schedule's target)")
@@ -113,32 +105,16 @@ function withSettings(command: Command): Command {
     .option('--after <command>', 'run this shell command after the backups, unless all of them failed');
 }
 
-/** `guest` must already be declared. */
-export function declareCatalog(program: Command, end: End): void {
-  const guest = program.commands.find((one) => one.name() === 'guest') ?? program;
-  subcommand(
-    guest,
-    'list-backups [name...]',
-    'list the backups of all guests, or of these',
-    'guest list-backups web0',
-  )
+function declareCatalog(guest: CliCommand): void {
+  subcommand(guest, 'list-backups [name...]', 'list the backups of all guests, or of these')
+    .example('guest list-backups web0')
     .option('--from <target>', FROM)
-    .action(async (names: readonly string[], options: CatalogOptions, command: Command) => {
-      const { listBackups } = await import('./catalog-commands.ts');
-      await end(command, (client) => listBackups(client, names, options));
-    });
+    .runLazily(async () => (await import('./catalog-commands.ts')).listBackups);
 
-  subcommand(
-    guest,
-    'verify-backups',
-    'read the newest backup of each guest, and verify its checksums',
-    'guest verify-backups --from /mnt/backup',
-  )
+  subcommand(guest, 'verify-backups', 'read the newest backup of each guest, and verify its checksums')
+    .example('guest verify-backups --from /mnt/backup')
     .argument('[source...]', 'name of a guest, or a backup as for guest restore')
     .option('--from <target>', FROM)
     .option('--all', 'also verify the older backups')
-    .action(async (sources: readonly string[], options: CatalogOptions, command: Command) => {
-      const { verifyBackups } = await import('./catalog-commands.ts');
-      await end(command, (client) => verifyBackups(client, sources, options));
-    });
+    .runLazily(async () => (await import('./catalog-commands.ts')).verifyBackups);
 }

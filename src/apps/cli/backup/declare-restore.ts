@@ -6,7 +6,7 @@ import type { Backup } from '#src/admin/backup/store.ts';
 import type { ImportRequest } from '#src/admin/storage/copies/guest-import.ts';
 import { type GuestAddOptions, guestAttributes } from '../guest/add.ts';
 import { CliError } from '../shared/run.ts';
-import { IF_NEEDED } from '../shared/subcommand.ts';
+import { type CliCommand, IF_NEEDED } from '../shared/subcommand.ts';
 import { each, file, newName, planned, type Run, repeated, withPlacement } from '../storage/options.ts';
 import type { Planner } from '../storage/run-plan.ts';
 
@@ -85,13 +85,9 @@ async function plannerOf(source: string | undefined, request: Options): Promise<
   };
 }
 
-export function declareRestore(guest: Command, run: Run): void {
-  const restore = planned(
-    guest,
-    'restore',
-    'restore a guest from a backup to new disks, and start it',
-    'guest restore /mnt/backup/web0',
-  )
+export function declareRestore(guest: CliCommand, run: Run): void {
+  const restore = planned(guest, 'restore', 'restore a guest from a backup to new disks, and start it')
+    .example('guest restore /mnt/backup/web0')
     .argument(
       '[source]',
       "GUEST[/TIME], the directory of a backup or of a guest's backups, or restic:REPOSITORY#GUEST",
@@ -138,12 +134,9 @@ export function declareRestore(guest: Command, run: Run): void {
       await run(command, planner, 'change-degraded', options.as ?? '');
     });
 
-  const copy = planned(
-    guest,
-    'import',
-    'copy a stopped guest to replicated disks, and start it',
-    'guest import web0',
-  ).argument('<source>', 'name of a guest in the local libvirt, or a file with its definition');
+  const copy = planned(guest, 'import', 'copy a stopped guest to replicated disks, and start it')
+    .example('guest import web0')
+    .argument('<source>', 'name of a guest in the local libvirt, or a file with its definition');
   withPlacement(copy)
     .option('--cpu <model>', 'replace the CPU model; "common" selects the best that all nodes support')
     .option('--alive <check>', 'liveness check: agent, tcp:ADDRESS:PORT or ping:ADDRESS')

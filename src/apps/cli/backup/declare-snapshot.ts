@@ -4,6 +4,7 @@ import type { RevertRequest } from '#src/admin/backup/snapshot/revert.ts';
 import { durationHelp, parseDuration } from '#src/base/duration.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { CliError } from '../shared/run.ts';
+import type { CliCommand } from '../shared/subcommand.ts';
 import { file, LINK, planned, type Run } from '../storage/options.ts';
 
 interface SnapshotOptions {
@@ -20,13 +21,9 @@ function duration(text: string): Millis {
   return time;
 }
 
-export function declareSnapshot(guest: Command, run: Run): void {
-  planned(
-    guest,
-    'snapshot <name>',
-    'copy a guest to spare disks, so that a change can be undone',
-    'guest snapshot web0',
-  )
+export function declareSnapshot(guest: CliCommand, run: Run): void {
+  planned(guest, 'snapshot <name>', 'copy a guest to spare disks, so that a change can be undone')
+    .example('guest snapshot web0')
     .option('--pool <name>', "volume group or GFS2 mount point for the copy (default: the guest's pool)")
     .option('--link <name>', LINK)
     .option(
@@ -51,7 +48,8 @@ export function declareSnapshot(guest: Command, run: Run): void {
       );
     });
 
-  planned(guest, 'revert <name>', 'restart a guest on the disks of its snapshot', 'guest revert web0')
+  planned(guest, 'revert <name>', 'restart a guest on the disks of its snapshot')
+    .example('guest revert web0')
     .option('--undo', 'restart the guest on the disks that it left in the revert')
     .option(
       '--shutdown-timeout <time>',

@@ -16,7 +16,7 @@ import { exposure, secretAttributes, secretParts } from '#src/config/secrets/sec
 import { createFiles } from '#src/host/files.ts';
 import { findConfig } from '../shared/given-file.ts';
 import { CliError } from '../shared/run.ts';
-import { print, printError } from '../shared/terminal.ts';
+import { print, printError, printJson } from '../shared/terminal.ts';
 import { type HostFindings, problemsHere } from './check-host.ts';
 
 /** The default files, in search order. */
@@ -58,9 +58,9 @@ export async function checkFile(files: Files, file?: string): Promise<CheckedFil
 
 /** Returns exit code 1 if there are errors, and 0 otherwise. */
 export async function checkCommand(
+  daemon: ControlClient,
   file: string | undefined,
   { json, allNodes }: { readonly json?: boolean; readonly allNodes?: boolean },
-  daemon: ControlClient,
 ): Promise<number> {
   const files = createFiles();
   const { path, text, read, config, problems, key, node } = await checkFile(files, file);
@@ -77,8 +77,7 @@ export async function checkCommand(
   if (json === true) {
     const nodes = await askOthers();
     const found = { ok: ok && !nodes.some(hasErrors), file: path, problems, key: key?.problem ?? null };
-    print(JSON.stringify({ ...found, node: node ?? null, ...(client && { nodes }) }));
-    return found.ok ? 0 : 1;
+    return printJson({ ...found, node: node ?? null, ...(client && { nodes }) }, found.ok);
   }
   for (const line of formatProblems(problems)) printError(oneLine(line));
   const noPing = file === undefined && config !== undefined && !(await canPing(files, config));

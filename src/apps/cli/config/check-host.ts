@@ -1,7 +1,7 @@
 /** Host checks for `picket check`: which node this host is, and which prerequisites it is missing. */
 import { agents } from '#src/agents/registry.ts';
 import type { Files, Millis } from '#src/base/ports.ts';
-import type { ClusterConfig, ConfigProblem, NodeConfig } from '#src/config/model.ts';
+import type { ConfigProblem, NodeConfig } from '#src/config/model.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
 import { createProblems } from '#src/config/reading/problems.ts';
 import { parseXml } from '#src/config/xml/parse.ts';
@@ -63,7 +63,8 @@ function notNamed(
   const place = cluster?.children.find(({ name }) => name === 'clusternodes') ?? cluster;
   const problems = createProblems(file);
   if (place === undefined) return [];
-  const message = `picketd cannot start on this host: its name is ${hostname}, but the file lists only ${namesOf(config)}`;
+  const names = config.nodes.map(({ name }) => name).join(', ');
+  const message = `picketd cannot start on this host: its name is ${hostname}, but the file lists only ${names}`;
   if (addressed === undefined)
     problems.error(place, message, `set name="${hostname}" and this host's addresses on its node`);
   else
@@ -73,8 +74,4 @@ function notNamed(
       `rename ${addressed.name} to match the host, or start picketd with --node ${addressed.name}`,
     );
   return problems.list;
-}
-
-function namesOf({ nodes }: ClusterConfig): string {
-  return nodes.map(({ name }) => name).join(', ');
 }

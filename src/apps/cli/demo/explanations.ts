@@ -49,8 +49,7 @@ export function endingTable(
     const state = service?.state ?? 'unknown';
     return [id, state, service?.owner ?? '-', ms(result.startedMs[id]), ms(result.failedBackMs[id])];
   });
-  const cells = [head, ...rows].map((row) => row.map((text) => ({ text })));
-  return columns(cells, Number.POSITIVE_INFINITY, 2);
+  return columns([head, ...rows], Number.POSITIVE_INFINITY, 2);
 }
 
 /** Summarizes the measured times, which are relative to the kill. */

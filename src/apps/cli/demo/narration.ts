@@ -57,10 +57,10 @@ export function narrator(paint: Palette, nodes: readonly string[], width: number
 
   function row(time: string, by: string, name: string, text: string, named: Paint): readonly string[] {
     const cells = [
-      { text: time.padStart(TIME_WIDTH) },
-      { text: by.padEnd(byWidth) },
+      time.padStart(TIME_WIDTH),
+      by.padEnd(byWidth),
       { text: name.padEnd(NAME_WIDTH), paint: named },
-      { text },
+      text,
     ];
     return columns([cells], width, 0);
   }

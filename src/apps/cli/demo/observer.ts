@@ -55,12 +55,8 @@ export function observe(clock: Clock): Observer {
   };
   return {
     all,
-    attach(node) {
-      void follow(node);
-    },
-    onSeen(listener) {
-      listeners.add(listener);
-    },
+    attach: (node) => void follow(node),
+    onSeen: (listener) => void listeners.add(listener),
     until(what, deadline, found) {
       return new Promise((resolve, reject) => {
         const finish = (): void => {

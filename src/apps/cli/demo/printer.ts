@@ -76,8 +76,6 @@ export function createDemoPrinter({ clock, print, paint, width, nodes }: Stage):
       await pause(clock, HOLD_MS);
       printUntil();
     },
-    flush() {
-      printUntil();
-    },
+    flush: () => printUntil(),
   };
 }

@@ -6,18 +6,18 @@ import { type AskOptions, askForName } from '../fencing/commands.ts';
 import { report } from '../services/command.ts';
 import { requireNode } from '../shared/given-node.ts';
 import { CliError } from '../shared/run.ts';
-import type { End } from '../shared/subcommand.ts';
+import { type CliCommand, end } from '../shared/subcommand.ts';
 import { printError } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 
 const UNCHECKED =
   'Continue only if you have verified that every node named above has no power. If one is still running, its services will run twice.';
 
-export function declareDrbd(program: Command, end: End): void {
+export function declareDrbd(program: CliCommand): void {
   program
     .command('drbd')
     .description('recover DRBD replicated disks, or change their link')
-    .addHelpText('after', '\nExample:\n  picket drbd use-data r0 node2')
+    .example('drbd use-data r0 node2')
     .command('use-data [resource] [node]')
     .usage('[options] <resource> <node> | --all <node>')
     .description("use a node's copy of the data when its peer does not return")
@@ -28,7 +28,7 @@ export function declareDrbd(program: Command, end: End): void {
     )
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--json', 'print JSON')
-    .addHelpText('after', '\nExamples:\n  picket drbd use-data --all node2\n  picket drbd use-data r0 node2')
+    .example('drbd use-data --all node2', 'drbd use-data r0 node2')
     .action(
       (first: string | undefined, second: string | undefined, options: UseDataOptions, command: Command) => {
         if (options.all === true && first !== undefined && second === undefined)

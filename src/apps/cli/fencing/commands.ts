@@ -1,9 +1,10 @@
 /** `picket fence` and `picket confirm-down`. Both can destroy data, so they ask for confirmation. */
 import type { ControlClient } from '#src/api/client.ts';
 import { confirm } from '#src/apps/cli/shared/confirm.ts';
-import { type OutputOptions, report } from '../services/command.ts';
+import { report } from '../services/command.ts';
 import { requireNode } from '../shared/given-node.ts';
 import { withProgress } from '../shared/progress.ts';
+import type { OutputOptions } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 import { confirmDownWarning, fenceWarning } from './at-stake.ts';
 
@@ -22,10 +23,8 @@ export async function fenceCommand(
   const node = requireNode(status, wanted);
   await askForName(node, options, fenceWarning(status, node, action));
   const request = (): ReturnType<ControlClient['fence']> => client.fence({ node, action });
-  const silent = options.json === true || options.quiet === true;
-  const result = silent
-    ? await request()
-    : await withProgress(client, (event) => event.node === node, request);
+  const isSilent = options.json || options.quiet;
+  const result = await withProgress(client, (event) => event.node === node, request, { isSilent });
   return report(result, node, 'fence', options.json === true);
 }
 

@@ -3,23 +3,30 @@ import type { ControlClient } from '#src/api/client.ts';
 import type { FencePath, FenceTestResult } from '#src/api/types/commands.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { took } from '#src/base/elapsed-time.ts';
-import { type Cell, columns, type Palette } from '#src/views/columns.ts';
 import { requireNode } from '../shared/given-node.ts';
-import { palette, print, printError, width } from '../shared/terminal.ts';
+import {
+  headings,
+  type OutputOptions,
+  palette,
+  print,
+  printError,
+  printJson,
+  tableText,
+} from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 
 /** Returns exit code 0 only if every device works from every node, or from this host if picketd is not running. */
 export async function fenceTestCommand(
   client: ControlClient,
   wanted: string,
-  options: { readonly json?: boolean; readonly quiet?: boolean },
+  options: OutputOptions,
 ): Promise<number> {
   const result = await test(client, wanted, (text) => {
     if (options.json !== true && options.quiet !== true) printError(text);
   });
   const good = result.code === 'SUCCESS';
-  if (options.json === true) print(JSON.stringify({ ok: good, ...result }));
-  else print([...columns(pathRows(result.paths, palette()), width(), 0), result.message].join('\n'));
+  if (options.json === true) printJson({ ok: good, ...result });
+  else print(`${pathTable(result.paths)}\n${result.message}`);
   return good ? 0 : 1;
 }
 
@@ -43,14 +50,14 @@ async function test(
   return client.fenceTest({ node, who: user() });
 }
 
-export function pathRows(paths: readonly FencePath[], colors: Palette): readonly (readonly Cell[])[] {
-  const head = ['Device', 'From', 'Result', 'Time', 'Details'].map((text) => ({ text, paint: colors.dim }));
-  const rows = paths.map(({ device, method, from, ok, ms, result }): readonly Cell[] => [
-    { text: device === '' ? '-' : `${method}/${device}` },
-    { text: from },
+export function pathTable(paths: readonly FencePath[]): string {
+  const colors = palette();
+  const rows = paths.map(({ device, method, from, ok, ms, result }) => [
+    device === '' ? '-' : `${method}/${device}`,
+    from,
     ok ? { text: 'ok', paint: colors.good } : { text: 'FAILED', paint: colors.bad },
-    { text: ms === null ? '-' : took(ms) },
-    { text: result },
+    ms === null ? '-' : took(ms),
+    result,
   ]);
-  return [head, ...rows];
+  return tableText([headings('Device', 'From', 'Result', 'Time', 'Details'), ...rows]);
 }

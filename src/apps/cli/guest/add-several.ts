@@ -6,7 +6,7 @@ import { oneLine } from '#src/base/safe-text.ts';
 import { parseFlag } from '#src/config/reading/attribute-values.ts';
 import { unchanged } from '../shared/if-needed.ts';
 import { CliError, canceled } from '../shared/run.ts';
-import { print, printError } from '../shared/terminal.ts';
+import { print, printError, printJson } from '../shared/terminal.ts';
 import { type GuestAddOptions, guestAddRequest, guestAttributes, showFindings, stillNeeded } from './add.ts';
 
 /** Without names, adds every guest that is not managed yet. Returns exit code 0 if all of them were added. */
@@ -42,12 +42,8 @@ export async function addSeveralGuests(
       results: [...applied.results, ...refused],
     };
   }
-  if (json) {
-    print(
-      JSON.stringify({ ...outcome, changed: !dryRun && outcome.results.some(({ result }) => result.ok) }),
-    );
-    return outcome.ok ? 0 : 1;
-  }
+  const changed = !dryRun && outcome.results.some(({ result }) => result.ok);
+  if (json) return printJson({ ...outcome, changed }, outcome.ok);
   for (const problem of outcome.problems) printError(oneLine(problem));
   const failed = outcome.results.filter(({ result }) => !result.ok).map(({ name }) => name);
   if (!outcome.ok)
@@ -77,12 +73,8 @@ function show({ results, hosts = [], skipped = [] }: SeveralGuestsResult, autost
   for (const { name, result } of results) {
     const { ok, report, diff } = result;
     if (!ok || report === null) continue;
-    showFindings({
-      report: {
-        ...report,
-        findings: report.findings.filter(({ node }) => node === undefined || !areHostsShown),
-      },
-    });
+    const findings = report.findings.filter(({ node }) => node === undefined || !areHostsShown);
+    showFindings({ report: { ...report, findings } });
     areHostsShown = true;
     for (const line of diff)
       if (line.startsWith('+') && !line.includes('config_version=')) print(`  ${oneLine(line)}`);

@@ -7,23 +7,20 @@ import { oneLine } from '#src/base/safe-text.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { differingSettings } from '#src/config/services/guest-settings.ts';
 import { previewLines } from '../rolling/preview-text.ts';
+import type { ChangeOptions } from '../setup/change.ts';
 import { requireSame, unchanged } from '../shared/if-needed.ts';
 import { CliError, canceled } from '../shared/run.ts';
-import { palette, print, printError } from '../shared/terminal.ts';
+import { palette, print, printError, printJson } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 import { findingLines } from './findings.ts';
 
-export interface GuestAddOptions {
-  readonly json?: boolean;
+export interface GuestAddOptions extends ChangeOptions {
   readonly all?: boolean;
   readonly domain?: string;
   readonly diskDrbd?: readonly string[];
   readonly alive?: string;
   readonly set?: readonly string[];
-  readonly dryRun?: boolean;
   readonly force?: boolean;
-  readonly ifNeeded?: boolean;
-  readonly yes?: boolean;
 }
 
 /** Returns exit code 0 if the guest is now managed. */
@@ -46,10 +43,7 @@ export async function guestAddCommand(
   const result = shouldApply
     ? await client.guests.add({ ...wanted, dryRun: false, expect: plan.digest })
     : plan;
-  if (json === true) {
-    print(JSON.stringify({ ...result, changed: shouldApply && result.ok }));
-    return result.ok ? 0 : 1;
-  }
+  if (json === true) return printJson({ ...result, changed: shouldApply && result.ok }, result.ok);
   if (!result.ok) {
     for (const problem of result.problems) printError(oneLine(problem));
     throw new CliError(result.message);

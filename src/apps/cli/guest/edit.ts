@@ -12,7 +12,7 @@ import { reportResult } from '../rolling/steps.ts';
 import { type ChangeOptions, confirmChange } from '../setup/change.ts';
 import { type Applied, chooseEditor, editDocument, unmerged } from '../shared/draft-editor.ts';
 import { CliError } from '../shared/run.ts';
-import { print, printError, printFile } from '../shared/terminal.ts';
+import { type OutputOptions, print, printError, printFile, printJson } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 
 export interface GuestEditOptions extends ChangeOptions {
@@ -33,10 +33,10 @@ interface Session {
 export async function guestShowCommand(
   client: ControlClient,
   name: string,
-  { json }: { readonly json?: boolean },
+  { json }: OutputOptions,
 ): Promise<number> {
   const stored = await client.guests.definition(name);
-  if (json === true) print(JSON.stringify(stored));
+  if (json === true) printJson(stored);
   else if (stored.ok) printFile(stored.definition);
   else throw new CliError(stored.message);
   return stored.ok ? 0 : 1;

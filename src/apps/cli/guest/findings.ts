@@ -1,5 +1,6 @@
 /** Formats the results of the checks for a guest. */
-import type { GuestFinding, GuestNode, GuestReport } from '#src/api/types/guest-checks.ts';
+import type { GuestFinding } from '#src/api/types/guest-checks.ts';
+import type { GuestNode, GuestReport } from '#src/api/types/guest-results.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { whyUnchecked } from '#src/preflight/guests/unverified.ts';
 import type { Palette } from '#src/views/columns.ts';

@@ -5,7 +5,7 @@
 
 import { CONFIG_DIRECTORY } from '#src/admin/import/given-files.ts';
 import { createControlClient } from '#src/api/client.ts';
-import { ControlError } from '#src/api/client-error.ts';
+import { isControlError } from '#src/api/client-error.ts';
 import type { Files } from '#src/base/ports.ts';
 import { isInstanceOn } from '#src/config/services/instances.ts';
 import { createClock } from '#src/host/clock.ts';
@@ -13,12 +13,19 @@ import { createFiles } from '#src/host/files.ts';
 import { createKernel } from '#src/host/kernel.ts';
 import { outputOf } from '#src/host/text-tools.ts';
 import { createJournal } from '#src/resources/node/operation-journal.ts';
-import { columns } from '#src/views/columns.ts';
 import { CliError } from '../shared/run.ts';
 import { socketPath } from '../shared/socket-path.ts';
-import { print, printError, width } from '../shared/terminal.ts';
+import { type OutputOptions, print, printError, printJson, tableText } from '../shared/terminal.ts';
 import { readTestFile } from '../test/file.ts';
-import { createBench, isRunning, type Probe, RUN_DIRECTORY, thisNode, warnings } from '../test/run.ts';
+import {
+  createBench,
+  isRunning,
+  type Probe,
+  probeText,
+  RUN_DIRECTORY,
+  thisNode,
+  warnings,
+} from '../test/run.ts';
 
 const STATE_DIRECTORY = '/var/lib/picket';
 
@@ -32,20 +39,9 @@ interface Found {
 export async function adoptCommand({
   json,
   socket,
-}: {
-  readonly json?: boolean;
-  readonly socket?: string;
-}): Promise<number> {
-  const noDaemon = await createControlClient(socketPath(socket))
-    .status()
-    .then(
-      () => false,
-      (error: unknown) => {
-        if (error instanceof ControlError && error.kind === 'no-daemon') return true;
-        throw error;
-      },
-    );
-  if (!noDaemon) throw new CliError('picketd is already running on this host, and manages its services');
+}: OutputOptions & { readonly socket?: string }): Promise<number> {
+  if ((await createControlClient(socketPath(socket)).status().catch(unlessDown)) !== undefined)
+    throw new CliError('picketd is already running on this host, and manages its services');
   refuseIfPacemakerRemains();
   const files = createFiles();
   const path = `${CONFIG_DIRECTORY}/cluster.xml`;
@@ -78,21 +74,13 @@ export async function adoptCommand({
       files,
       found.flatMap(({ service, state }) => (state === 'running' ? service : [])),
     );
-  if (json === true) {
-    print(JSON.stringify({ ok, node, services: found }));
-    return ok ? 0 : 1;
-  }
+  if (json === true) return printJson({ ok, node, services: found }, ok);
   const rows = found.map(({ service, state, resources }) => [
     service,
     state,
     state === 'partly running' ? resources.map(probeText).join('; ') : '',
   ]);
-  for (const line of columns(
-    [['SERVICE', `ON ${node}`, ''], ...rows].map((row) => row.map((text) => ({ text }))),
-    width(),
-    0,
-  ))
-    print(line);
+  print(tableText([['SERVICE', `ON ${node}`, ''], ...rows]));
   if (!ok)
     throw new CliError(
       'nothing was adopted. Do not start picketd yet, because it would restart the services on this host. Start or stop all resources of a partly running service, and remove autostart="no" from a running one. Then run this command again',
@@ -107,6 +95,10 @@ export async function adoptCommand({
   return 0;
 }
 
+function unlessDown(error: unknown): undefined {
+  if (!isControlError(error, 'no-daemon')) throw error;
+}
+
 /** Two cluster managers would each start the same services, at the latest after a reboot. */
 function refuseIfPacemakerRemains(): void {
   const show = ['show', 'pacemaker.service', '--property=ActiveState,UnitFileState'];
@@ -118,10 +110,6 @@ function refuseIfPacemakerRemains(): void {
     throw new CliError(
       'Pacemaker is still running or enabled on this host. Do not start picketd yet. Put Pacemaker into maintenance mode, and then run: systemctl mask --now pacemaker corosync',
     );
-}
-
-function probeText({ resource, status, reason }: Probe): string {
-  return `${resource}: ${status.replace('-', ' ')}${reason && ` (${reason})`}`;
 }
 
 /** The journal is valid only for this boot, and the daemon probes each service again before it adopts it. */

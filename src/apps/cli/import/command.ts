@@ -15,7 +15,7 @@ import { REPLACES_PACEMAKER } from '#src/config/pacemaker-marker.ts';
 import { createFiles } from '#src/host/files.ts';
 import { createRandom } from '#src/host/random.ts';
 import { CliError } from '../shared/run.ts';
-import { print, printError, printFile } from '../shared/terminal.ts';
+import { printError, printFile, printJson } from '../shared/terminal.ts';
 import { printNotes } from './notes.ts';
 import { fromPacemaker } from './pacemaker.ts';
 
@@ -105,7 +105,7 @@ function report(
   const paths = ok ? created.map(({ path }) => path) : [];
   if (json === true) {
     const text = ok && output === undefined ? { xml } : {};
-    print(JSON.stringify({ ok, files: paths, notes: byImpact(notes), problems, ...text }));
+    printJson({ ok, files: paths, notes: byImpact(notes), problems, ...text });
     return;
   }
   const { changes, others } = noteLines(notes);

@@ -1,9 +1,9 @@
 /** Declares `picket config import` and `picket adopt`. */
 import { type Command, Option } from 'commander';
 import type { ImportCommandOptions } from '#src/admin/import/options.ts';
-import { subcommand } from '../shared/subcommand.ts';
+import { type CliCommand, setExitCode, subcommand } from '../shared/subcommand.ts';
 
-export function declareImport(program: Command, config: Command, done: (code: number) => void): void {
+export function declareImport(program: CliCommand, config: CliCommand): void {
   const pacemaker = (flags: string, help: string): Option => new Option(flags, help).conflicts('ha.cf');
   const heartbeat = (flags: string, help: string): Option => new Option(flags, help).conflicts('cib');
   subcommand(config, 'import', 'convert a Pacemaker or Heartbeat configuration to cluster.xml')
@@ -43,13 +43,13 @@ Examples:
     )
     .action(async (options: ImportCommandOptions) => {
       const { importCommand } = await import('./command.ts');
-      done(await importCommand(options));
+      setExitCode(await importCommand(options));
     });
 
   subcommand(program, 'adopt', 'take over the services that another cluster manager started on this host')
-    .addHelpText('after', '\nExample:\n  picket adopt')
+    .example('adopt')
     .action(async (_: unknown, command: Command) => {
       const { adoptCommand } = await import('./adopt.ts');
-      done(await adoptCommand(command.optsWithGlobals()));
+      setExitCode(await adoptCommand(command.optsWithGlobals()));
     });
 }

@@ -1,27 +1,24 @@
 /** `picket node list`: all nodes, with their states and the services that they own. */
 import type { ControlClient } from '#src/api/client.ts';
-import { columns } from '#src/views/columns.ts';
+import type { Row } from '#src/views/columns.ts';
 import { nodeRows } from '#src/views/status/nodes.ts';
-import { palette, print, width } from '../shared/terminal.ts';
+import { headings, type OutputOptions, palette, print, printJson, tableText } from '../shared/terminal.ts';
 
 export async function nodeListCommand(
   client: Pick<ControlClient, 'status'>,
-  { json }: { readonly json?: boolean },
+  { json }: OutputOptions,
 ): Promise<number> {
   const status = await client.status();
   const nodes = status.nodes.map((node) => ({
     ...node,
     services: status.services.filter(({ owner }) => owner === node.name).map(({ id }) => id),
   }));
-  const colors = palette();
+  if (json === true) return printJson({ nodes });
   // Without a view, the owners are unknown.
-  const counts = nodes.map(({ services }) => ({
-    text: status.view === null ? '?' : String(services.length),
-  }));
-  const added = [{ text: 'Services', paint: colors.dim }, ...counts];
-  const rows = nodeRows(status, colors).map((row, index) =>
-    row.toSpliced(2, 0, added[index] ?? { text: '' }),
+  const counts = nodes.map(({ services }) => (status.view === null ? '?' : String(services.length)));
+  const added = [...headings('Services'), ...counts];
+  print(
+    tableText(nodeRows(status, palette()).map((row: Row, index) => row.toSpliced(2, 0, added[index] ?? ''))),
   );
-  print(json === true ? JSON.stringify({ nodes }) : columns(rows, width(), 0).join('\n'));
   return 0;
 }

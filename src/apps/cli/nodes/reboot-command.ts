@@ -10,10 +10,10 @@ import { hasCode } from '#src/conditions/catalog.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { STEP_TIMEOUT_MS } from '#src/config/services/migration-limits.ts';
 import { createClock } from '#src/host/clock.ts';
-import { type OutputOptions, report } from '../services/command.ts';
+import { report } from '../services/command.ts';
 import { withProgress } from '../shared/progress.ts';
 import { CliError } from '../shared/run.ts';
-import { print, printError } from '../shared/terminal.ts';
+import { type OutputOptions, print, printError } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 
 export interface RebootOptions extends OutputOptions {

@@ -1,6 +1,7 @@
 /** `picket restart-daemon`: restarts picketd while its services keep running and the other nodes wait for it. */
 import type { ControlClient } from '#src/api/client.ts';
-import { ControlError } from '#src/api/client-error.ts';
+import { ControlError, isControlError } from '#src/api/client-error.ts';
+import type { RestartResult } from '#src/api/types/config-results.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { formatDuration, parseDuration } from '#src/base/duration.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
@@ -13,11 +14,6 @@ interface RestartOptions {
   readonly wait?: boolean;
   /** The duration as entered, such as `5min`. */
   readonly timeout?: string;
-}
-
-interface Outcome {
-  readonly ok: boolean;
-  readonly message: string;
 }
 
 const MIN_WAIT_MS: Millis = 120_000;
@@ -48,7 +44,7 @@ async function restartAndWait(
   client: ControlClient,
   limit: Millis | undefined,
   progress: (line: string) => void,
-): Promise<Outcome> {
+): Promise<RestartResult> {
   const { node, view, timing } = await client.status();
   const timeout = limit ?? rejoinTimeout(timing?.deadtime);
   const watching = new AbortController();
@@ -85,7 +81,7 @@ function watchDaemon(client: ControlClient, signal: AbortSignal): Promise<() => 
     client
       .follow({ signal, connected: () => resolve(() => hasExited) }, () => {})
       .catch((error: unknown) => {
-        hasExited = error instanceof ControlError && error.kind === 'gone';
+        hasExited = isControlError(error, 'gone');
         reject(error);
       });
   });

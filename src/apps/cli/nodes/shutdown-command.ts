@@ -3,6 +3,7 @@ import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { ShutdownPlan } from '#src/api/types/shutdown-plan.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
 import { askToContinue } from '#src/apps/cli/shared/confirm.ts';
 import { parseDuration } from '#src/base/duration.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
@@ -113,14 +114,13 @@ async function shutDown(
       ...(within !== undefined && { within }),
       ...(plan.dataLoss !== undefined && { force: true }),
     });
-  if (isSilent) return begin();
-  return withProgress(
-    client,
-    ({ name }) =>
-      /^(cluster|node)\.|^fence\.(started|waiting|failed|isolated)$|^service\.(stopped|failed)$/.test(name),
-    begin,
-    ({ name, service, message }) => (name === 'service.stopped' ? `${service} has stopped` : message),
-  );
+  const concerns = ({ name }: ClusterEvent): boolean =>
+    /^(cluster|node)\.|^fence\.(started|waiting|failed|isolated)$|^service\.(stopped|failed)$/.test(name);
+  return withProgress(client, concerns, begin, {
+    isSilent,
+    describe: ({ name, service, message }) =>
+      name === 'service.stopped' ? `${service} has stopped` : message,
+  });
 }
 
 /** Resolves with the reason if the power-off did not begin. */

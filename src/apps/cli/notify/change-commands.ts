@@ -13,30 +13,33 @@ import { createFiles } from '#src/host/files.ts';
 import {
   applyConfigText,
   type ChangeOptions,
+  confirmAndApply,
   currentConfig,
   isAgreed,
   type Standing,
+  validEdit,
 } from '../setup/change.ts';
 import { createSetupPorts } from '../setup/ports.ts';
 import { readConfig } from '../shared/given-file.ts';
 import { unchanged } from '../shared/if-needed.ts';
 import { CliError } from '../shared/run.ts';
-import { print, printError } from '../shared/terminal.ts';
+import { print, printError, printJson } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
-import { type GivenTarget, gatherTarget, type TargetOptions } from './gather-target.ts';
+import { gatherTarget, type TargetOptions } from './gather-target.ts';
 import { requireTarget } from './list-command.ts';
 import { hasPassed, resultLines } from './test-command.ts';
 
 /** Returns exit code 0 if the target was added and every node could send its test. */
 export async function notifyAddCommand(
   client: ControlClient,
-  given: GivenTarget,
+  kind: string | undefined,
+  destinations: readonly string[],
   options: TargetOptions & ChangeOptions,
 ): Promise<number> {
   const standing = await currentConfig(client);
   const taken = new Set(targetsOf(standing.config).map(({ name }) => name));
   return withShells(createSetupPorts(options.json !== true), async (ports) => {
-    const attributes = await gatherTarget(given, options, taken, ports);
+    const attributes = await gatherTarget({ kind, destinations }, options, taken, ports);
     const { name, edited, verb } = await planTarget(standing, attributes, options.name);
     if (edited === undefined) return testAgain(standing, name, options);
     if (!(await isAgreed(edited, options, ports))) return 0;
@@ -64,11 +67,8 @@ async function testAgain({ client }: Standing, name: string, options: ChangeOpti
   const { nodes } = await client.notifyTest({ name });
   const ok = hasPassed(nodes);
   const change = { ok: true, code: 'SUCCESS', message, problems: [] };
-  print(
-    options.json === true
-      ? JSON.stringify({ ok, changed: false, name, change, nodes })
-      : [message, ...resultLines(nodes)].join('\n'),
-  );
+  if (options.json === true) return printJson({ ok, changed: false, name, change, nodes }, ok);
+  print([message, ...resultLines(nodes)].join('\n'));
   return ok ? 0 : 1;
 }
 
@@ -121,8 +121,7 @@ async function addWithJson(
   const change = await client.config.push({ text, name: 'cluster.xml', who, why });
   const { nodes } = change.ok ? await client.notifyTest({ name }) : { nodes: [] };
   const ok = change.ok && hasPassed(nodes);
-  print(JSON.stringify({ ok, changed: change.ok, name, change, nodes }));
-  return ok ? 0 : 1;
+  return printJson({ ok, changed: change.ok, name, change, nodes }, ok);
 }
 
 export async function notifyRemoveCommand(
@@ -135,16 +134,11 @@ export async function notifyRemoveCommand(
     return unchanged(`There is no target ${name}`, options);
   requireTarget(standing.config, name);
   const edited = checked(removeAlert(standing.text, standing.config, name));
-  return withShells(createSetupPorts(options.json !== true), async (ports) =>
-    (await isAgreed(edited, options, ports))
-      ? applyConfigText(standing, edited, `alert ${name} was removed`, options, ports)
-      : 0,
-  );
+  return confirmAndApply(standing, edited, `alert ${name} was removed`, options);
 }
 
 /** Validates the new text, and masks the secrets in its diff. */
 function checked(edited: EditedText | Problem): EditedText {
-  if ('problem' in edited) throw new CliError(`cannot edit cluster.xml: ${edited.problem}`);
-  good(edited.text);
-  return { text: edited.text, diff: edited.diff.map(withoutSecrets) };
+  const { text, diff } = validEdit(edited);
+  return { text, diff: diff.map(withoutSecrets) };
 }

@@ -4,24 +4,19 @@ import { formatDuration } from '#src/base/duration.ts';
 import { shownDestination } from '#src/config/alert-targets.ts';
 import { targetsOf } from '#src/config/alerts.ts';
 import type { AlertTarget, ClusterConfig, PingTarget } from '#src/config/model.ts';
-import { columns } from '#src/views/columns.ts';
 import { currentConfig } from '../setup/change.ts';
 import { CliError } from '../shared/run.ts';
-import { palette, print, width } from '../shared/terminal.ts';
+import { headings, type OutputOptions, print, printJson, tableText } from '../shared/terminal.ts';
 
 export const NO_TARGETS = 'no alerts are configured. To add a target, run: picket notify add';
 
-export async function notifyListCommand(
-  client: ControlClient,
-  { json }: { readonly json?: boolean },
-): Promise<number> {
+export async function notifyListCommand(client: ControlClient, { json }: OutputOptions): Promise<number> {
   const targets = targetsOf((await currentConfig(client)).config);
-  const head = ['Name', 'Kind', 'Destination', 'Sends'].map((text) => ({ text, paint: palette().dim }));
-  const rows = targets.map((one) =>
-    [one.name, one.kind, shownDestination(one), schedule(one)].map((text) => ({ text })),
+  if (json === true) return printJson({ targets: targets.map(fieldsOf) });
+  const rows = targets.map((one) => [one.name, one.kind, shownDestination(one), schedule(one)]);
+  print(
+    rows.length === 0 ? NO_TARGETS : tableText([headings('Name', 'Kind', 'Destination', 'Sends'), ...rows]),
   );
-  if (json === true) print(JSON.stringify({ targets: targets.map(fieldsOf) }));
-  else print(rows.length === 0 ? NO_TARGETS : columns([head, ...rows], width(), 0).join('\n'));
   return 0;
 }
 

@@ -5,9 +5,9 @@ import type { ControlClient } from '#src/api/client.ts';
 import type { NotifyTestResult } from '#src/api/types/doctor.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { targetsOf } from '#src/config/alerts.ts';
-import { type Cell, columns } from '#src/views/columns.ts';
+import type { Row } from '#src/views/columns.ts';
 import { CliError } from '../shared/run.ts';
-import { palette, print, width } from '../shared/terminal.ts';
+import { headings, palette, print, tableText } from '../shared/terminal.ts';
 import { NO_TARGETS, requireTarget } from './list-command.ts';
 
 interface Options {
@@ -44,24 +44,16 @@ export function hasPassed(nodes: readonly NodeResult[]): boolean {
 
 export function resultLines(nodes: readonly NodeResult[]): readonly string[] {
   const colors = palette();
-  const head = ['Target', 'From', 'Result', 'Details'].map((text) => ({ text, paint: colors.dim }));
+
   const failed = { text: 'FAILED', paint: colors.bad };
-  const rows = nodes.flatMap(({ node, problem, deliveries }): readonly (readonly Cell[])[] =>
+  const rows = nodes.flatMap(({ node, problem, deliveries }): readonly Row[] =>
     deliveries.length === 0
-      ? [
-          [
-            { text: '-' },
-            { text: node },
-            failed,
-            { text: problem || 'it does not use the new cluster.xml yet' },
-          ],
-        ]
-      : deliveries.map(({ name, destination, problem: error }) => [
-          { text: name },
-          { text: node },
-          error === '' ? { text: 'sent', paint: colors.good } : failed,
-          { text: error === '' ? destination : `${destination}: ${error}` },
-        ]),
+      ? [['-', node, failed, problem || 'it does not use the new cluster.xml yet']]
+      : deliveries.map(({ name, destination, problem: error }) =>
+          error === ''
+            ? [name, node, { text: 'sent', paint: colors.good }, destination]
+            : [name, node, failed, `${destination}: ${error}`],
+        ),
   );
   const all = nodes.flatMap(({ deliveries }) => deliveries);
   const remedies = [
@@ -70,7 +62,7 @@ export function resultLines(nodes: readonly NodeResult[]): readonly string[] {
   ];
   const isQueued = all.some(({ kind, problem }) => kind === 'mail' && problem === '');
   return [
-    ...columns([head, ...rows], width(), 0),
+    tableText([headings('Target', 'From', 'Result', 'Details'), ...rows]),
     ...new Set(remedies.map(oneLine)),
     ...(isQueued
       ? ['sendmail accepted the mail. If it does not arrive, run mailq on the node that sent it.']

@@ -85,13 +85,9 @@ async function withSpaceCheck<T>(place: string, work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (error) {
-    if (error instanceof HostError && isFull(error.code)) throw full(place);
+    if (error instanceof HostError && ['ENOSPC', 'EDQUOT'].includes(error.code)) throw full(place);
     throw error;
   }
-}
-
-function isFull(code: string): boolean {
-  return code === 'ENOSPC' || code === 'EDQUOT';
 }
 
 function full(place: string): CliError {

@@ -13,7 +13,7 @@ import { requireNode } from '#src/apps/cli/shared/given-node.ts';
 import { readHostname } from '#src/apps/cli/shared/hostname.ts';
 import { CliError, explain } from '#src/apps/cli/shared/run.ts';
 import { socketPath } from '#src/apps/cli/shared/socket-path.ts';
-import { print, printError } from '#src/apps/cli/shared/terminal.ts';
+import { print, printError, printJson } from '#src/apps/cli/shared/terminal.ts';
 import { versionLine } from '#src/apps/cli/version.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { stamp } from '#src/conditions/times.ts';
@@ -29,6 +29,7 @@ export interface ReportOptions {
   readonly local?: boolean;
   readonly config: string;
   readonly state: string;
+  /** This node's name. Defaults to the host name. */
   readonly node?: string;
   readonly part?: string;
   readonly json?: boolean;
@@ -39,13 +40,6 @@ interface Gathered {
   readonly cluster: string;
   readonly parts: readonly HostPart[];
   readonly missing: readonly Missing[];
-}
-
-interface PartOptions {
-  readonly config: string;
-  readonly state: string;
-  /** This node's name. Defaults to the host name. */
-  readonly node?: string;
 }
 
 const plain = (text: string): string => text;
@@ -64,7 +58,8 @@ export async function reportCommand(options: ReportOptions): Promise<number> {
   const span = { from: readTime(options.from, '--from', now), to: readTime(options.to, '--to', now) };
   if (span.from >= span.to) throw new CliError('--from must be before --to', 2);
   const client = createControlClient(socketPath(options.socket));
-  if (options.part !== undefined) return writePart(ports, client, span, options, options.part);
+  const task = { ports, client, span, options };
+  if (options.part !== undefined) return writePart(task, options.part);
 
   const status = options.local === true ? undefined : await client.status().catch(noDaemon);
   const name = `picket-report-${safeName(status?.cluster ?? 'local')}-${fileTime(now)}`;
@@ -73,7 +68,7 @@ export async function reportCommand(options: ReportOptions): Promise<number> {
   const stop = (): void => void workshop.close().finally(() => process.exit(130));
   process.once('SIGINT', stop).once('SIGTERM', stop);
   try {
-    const gathered = await gatherAll({ ports, client, span, options, workshop }, status);
+    const gathered = await gatherAll(task, workshop, status);
     await fill(workshop, gathered, span);
     const size = await workshop.finish();
     printSummary(output, size, gathered, options.json === true ? undefined : commandFor(span));
@@ -87,14 +82,9 @@ export async function reportCommand(options: ReportOptions): Promise<number> {
  * Writes this host's part of the report to a file for the daemon. It is compressed because the daemon keeps it in
  * memory until the requesting node has fetched it.
  */
-async function writePart(
-  ports: ReportPorts,
-  client: ControlClient,
-  span: Span,
-  options: ReportOptions,
-  path: string,
-): Promise<number> {
-  const input = JSON.stringify(await gatherHere(ports, client, span, options));
+async function writePart(task: Task, path: string): Promise<number> {
+  const { ports } = task;
+  const input = JSON.stringify(await gatherHere(task));
   const args = ['-c', 'umask 077; exec gzip -c >"$0"', path];
   const outcome = await ports.commands.run({ file: 'sh', args, env: ports.env, input, timeout: 60_000 });
   if (outcome.kind === 'exited' && outcome.code === 0) return 0;
@@ -113,13 +103,16 @@ interface Task {
   readonly client: ControlClient;
   readonly span: Span;
   readonly options: ReportOptions;
-  readonly workshop: ArchiveBuilder;
 }
 
-async function gatherAll(task: Task, status: StatusDocument | undefined): Promise<Gathered> {
-  const { ports, client, span, options } = task;
+async function gatherAll(
+  task: Task,
+  workshop: ArchiveBuilder,
+  status: StatusDocument | undefined,
+): Promise<Gathered> {
+  const { options } = task;
   if (status === undefined) {
-    const part = await gatherHere(ports, client, span, options);
+    const part = await gatherHere(task);
     const missing =
       options.local === true ? [] : [{ node: 'other nodes', why: 'the local picketd does not respond' }];
     return { cluster: 'local', parts: [part], missing };
@@ -129,7 +122,7 @@ async function gatherAll(task: Task, status: StatusDocument | undefined): Promis
   const nodes = status.nodes.map(({ name }) => name).filter((name) => names.size === 0 || names.has(name));
   if (options.json !== true)
     printError(`collecting data from ${nodes.join(', ')}, which can take up to two minutes`);
-  const found = await Promise.all(nodes.map((node) => partOf(task, node, node === status.node)));
+  const found = await Promise.all(nodes.map((node) => partOf(task, workshop, node, node === status.node)));
   return {
     cluster: status.cluster,
     parts: found.flatMap((part) => ('why' in part ? [] : [part])),
@@ -137,9 +130,13 @@ async function gatherAll(task: Task, status: StatusDocument | undefined): Promis
   };
 }
 
-async function partOf(task: Task, node: string, isHere: boolean): Promise<HostPart | Missing> {
-  const { ports, client, span, options, workshop } = task;
-  const data = await fetchPart(client, node, span).catch((error: unknown) => {
+async function partOf(
+  task: Task,
+  workshop: ArchiveBuilder,
+  node: string,
+  isHere: boolean,
+): Promise<HostPart | Missing> {
+  const data = await fetchPart(task, node).catch((error: unknown) => {
     if (!(error instanceof ControlError)) throw error;
     const isOlder = error.problem?.['status'] === 404;
     const why = isOlder
@@ -150,7 +147,7 @@ async function partOf(task: Task, node: string, isHere: boolean): Promise<HostPa
   if (!('problem' in data))
     return (await workshop.unpack(data)) ?? { node, why: 'the node sent invalid data' };
   // This host's data can be collected without the daemon.
-  return isHere ? gatherHere(ports, client, span, { ...options, node }) : { node, why: data.problem };
+  return isHere ? gatherHere(task, node) : { node, why: data.problem };
 }
 
 async function fill(
@@ -185,7 +182,7 @@ function printSummary(
 ): void {
   if (command === undefined) {
     const nodes = parts.map(({ node, gaps }) => ({ node, gaps }));
-    print(JSON.stringify({ ok: true, file: output, size, nodes, missing }));
+    printJson({ ok: true, file: output, size, nodes, missing });
     return;
   }
   for (const { node, why } of missing)
@@ -203,9 +200,8 @@ function fileTime(at: Millis): string {
 
 /** Returns the node's part as a gzip file. Rejects with ControlError if the local daemon fails. */
 async function fetchPart(
-  client: ControlClient,
+  { client, span }: Task,
   node: string,
-  span: Span,
 ): Promise<Uint8Array | { readonly problem: string }> {
   const begun = await client.report.ask(node, span);
   if (!('pieces' in begun))
@@ -220,12 +216,8 @@ async function fetchPart(
   return Buffer.concat(data);
 }
 
-async function gatherHere(
-  ports: ReportPorts,
-  client: ControlClient,
-  span: Span,
-  { config, state, node }: PartOptions,
-): Promise<HostPart> {
+async function gatherHere({ ports, client, span, options }: Task, node = options.node): Promise<HostPart> {
+  const { config, state } = options;
   const { clock, commands, files, env } = ports;
   await yieldToOthers(ports);
   const version = await versionLine();

@@ -1,8 +1,9 @@
 /** Declares `picket report`. */
 import { type Command, Option } from 'commander';
+import { type CliCommand, setExitCode } from '../shared/subcommand.ts';
 import type { ReportOptions } from './command.ts';
 
-export function declareReport(program: Command, done: (code: number) => void): void {
+export function declareReport(program: CliCommand): void {
   program
     .command('report')
     .description('collect events, logs and state from all nodes, without passwords')
@@ -24,9 +25,9 @@ export function declareReport(program: Command, done: (code: number) => void): v
       ).hideHelp(),
     )
     .addOption(new Option('--node <name>', 'name of this node (used by picketd)').hideHelp())
-    .addHelpText('after', '\nExample:\n  picket report --from 02:00 --to 03:30')
+    .example('report --from 02:00 --to 03:30')
     .action(async (_options: unknown, command: Command) => {
       const { reportCommand } = await import('./command.ts');
-      done(await reportCommand(command.optsWithGlobals<ReportOptions>()));
+      setExitCode(await reportCommand(command.optsWithGlobals<ReportOptions>()));
     });
 }

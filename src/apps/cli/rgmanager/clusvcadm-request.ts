@@ -43,8 +43,7 @@ export function readRequest(args: readonly string[]): Request {
   let node: string | undefined;
   let quiet = false;
   let byDomain = false;
-  for (const parsed of getopt('clusvcadm', args, OPTIONS).options) {
-    const { option, value = '' } = parsed;
+  for (const { option, value = '', message } of getopt('clusvcadm', args, OPTIONS).options) {
     switch (option) {
       case 'l':
         return { kind: 'lock', what: 'lock', quiet };
@@ -66,7 +65,7 @@ export function readRequest(args: readonly string[]): Request {
         break;
       case 'h':
       case '?':
-        return { kind: 'usage', messages: 'message' in parsed ? [parsed.message ?? ''] : [] };
+        return { kind: 'usage', messages: message === undefined ? [] : [message] };
       default:
         order = [option, value];
     }

@@ -1,10 +1,12 @@
 /** POSIX option parsing that matches getopt(3), for the rgmanager-compatible commands. */
 import { parseArgs } from 'node:util';
 
-export type Parsed =
-  | { readonly option: string; readonly value: string | undefined }
-  /** An unknown option or a missing argument, with getopt's error message. */
-  | { readonly option: '?'; readonly value: string | undefined; readonly message?: string };
+export interface Parsed {
+  readonly option: string;
+  readonly value: string | undefined;
+  /** getopt's error message for an unknown option or a missing argument. `option` is then `?`. */
+  readonly message?: string;
+}
 
 export interface Arguments {
   /** Options in the order given. */

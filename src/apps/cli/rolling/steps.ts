@@ -1,6 +1,6 @@
 /** Repeats the request of a change that proceeds one node at a time, and prints its progress and result. */
 import type { ControlClient } from '#src/api/client.ts';
-import { ControlError } from '#src/api/client-error.ts';
+import { isControlError } from '#src/api/client-error.ts';
 import type { StepResult } from '#src/api/types/rolling.ts';
 import { formatDuration } from '#src/base/duration.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
@@ -8,7 +8,7 @@ import { oneLine } from '#src/base/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { rejoinTimeout } from '../nodes/restart-daemon-command.ts';
 import type { ChangeOptions } from '../setup/change.ts';
-import { print, printError } from '../shared/terminal.ts';
+import { print, printError, printJson } from '../shared/terminal.ts';
 
 const POLL_MS: Millis = 300;
 /** Shorter waits are normal and are not shown. */
@@ -49,8 +49,7 @@ export async function runSteps<Result extends StepResult>(
 }
 
 function whileRestarting(error: unknown, node: string): StepResult {
-  if (!(error instanceof ControlError)) throw error;
-  if (error.kind !== 'no-daemon' && error.kind !== 'gone') throw error;
+  if (!isControlError(error, 'no-daemon', 'gone')) throw error;
   return { state: 'waiting', message: `waiting for picketd on ${node}`, problems: [] };
 }
 
@@ -62,7 +61,7 @@ export function refusalText({ message, problems }: StepResult): string {
 export function reportResult(result: StepResult, { json }: ChangeOptions, details: object = {}): number {
   const { state, message, problems, forcedOff } = result;
   const ok = state !== 'refused';
-  if (json === true) print(JSON.stringify({ ok, message, problems, forcedOff, ...details }));
+  if (json === true) printJson({ ok, message, problems, forcedOff, ...details });
   else if (ok) {
     for (const problem of problems) printError(oneLine(problem));
     print(oneLine(message));

@@ -1,6 +1,7 @@
 /** `picket enable|disable|move`, which accept several services. */
 import type { ControlClient } from '#src/api/client.ts';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
+import type { ClusterEvent } from '#src/api/types/status.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import {
@@ -14,7 +15,7 @@ import {
 import { reportMovePlan } from '../services/move-plans.ts';
 import { whenInterrupted, withProgress } from '../shared/progress.ts';
 import { CliError } from '../shared/run.ts';
-import { print, printError } from '../shared/terminal.ts';
+import { print, printError, printJson } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 import { inDependencyOrder } from './dependencies.ts';
 import { isServiceAndNode, readNames } from './names.ts';
@@ -84,18 +85,14 @@ async function runAndReport(
       results.push({ service, ...result });
       if (json !== true) (isGood(result) ? print : printError)(oneLine(resultLine(result, service, verb)));
     });
+  const concerns = ({ name, service = '' }: ClusterEvent): boolean =>
+    PROGRESS.includes(name) && ids.includes(service);
   await whenInterrupted('Operations in progress continue, and the rest are skipped; see picket status', () =>
-    json === true || quiet === true
-      ? run()
-      : withProgress(
-          client,
-          ({ name, service = '' }) => PROGRESS.includes(name) && ids.includes(service),
-          run,
-        ),
+    withProgress(client, concerns, run, { isSilent: json || quiet }),
   );
   results.sort((a, b) => ids.indexOf(a.service) - ids.indexOf(b.service));
   const failed = results.filter((result) => !isGood(result)).map(({ service }) => service);
-  if (json === true) print(JSON.stringify({ ok: failed.length === 0, results }));
+  if (json === true) printJson({ ok: failed.length === 0, results });
   else if (failed.length > 0)
     throw new CliError(`the command failed for ${failed.length} of ${ids.length}: ${failed.join(', ')}`);
   return failed.length === 0 ? 0 : 1;

@@ -2,16 +2,15 @@
 
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { findNode } from '#src/config/node-names.ts';
-import { serviceNear } from '#src/config/services/no-service.ts';
+import { candidateIds, serviceNear } from '#src/config/services/no-service.ts';
 import { requireNode } from '../shared/given-node.ts';
 import { CliError } from '../shared/run.ts';
 
 type Known = Pick<StatusDocument, 'nodes' | 'services'>;
 
-/** A name without a prefix refers to a guest if no service has that name. The name of a service with instances is valid. */
+/** The name of a service with instances is valid. */
 export function findService(name: string, known: readonly string[]): string | undefined {
-  const ids = name.includes(':') ? [name] : [`service:${name}`, `vm:${name}`];
-  return ids.find((id) => known.some((other) => isInstanceOrSame(other, id)));
+  return candidateIds(name).find((id) => known.some((other) => isInstanceOrSame(other, id)));
 }
 
 export function isInstanceOrSame(id: string, service: string): boolean {

@@ -3,7 +3,7 @@ import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
-import type { Clock, Millis } from '#src/base/ports.ts';
+import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { predecessorsOf, stoppedWith } from './dependencies.ts';
 
@@ -81,6 +81,6 @@ async function doneWithOthers(
     if (state === 'started' && (verb === 'restart' ? since !== before.since : hasMoved))
       return { code: 'SUCCESS', message: `${service} is now running on ${owner}`, owner };
     if (clock.now() >= end || !FOLLOWING.includes(state)) return undefined;
-    await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
+    await pause(clock, POLL_MS);
   }
 }

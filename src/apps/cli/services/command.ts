@@ -3,16 +3,12 @@
 import type { ControlClient } from '#src/api/client.ts';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
+import { candidateIds, serviceId } from '#src/config/services/no-service.ts';
 import { nodeAsNamed } from '../shared/given-node.ts';
 import { withProgress } from '../shared/progress.ts';
 import { CliError } from '../shared/run.ts';
-import { print } from '../shared/terminal.ts';
+import { type OutputOptions, print, printJson } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
-
-export interface OutputOptions {
-  readonly json?: boolean;
-  readonly quiet?: boolean;
-}
 
 export interface ServiceOptions extends OutputOptions {
   readonly althoughUnclear?: boolean;
@@ -35,7 +31,7 @@ export function moveOf(
   name: string,
   node: string | undefined,
 ): ServiceCommand {
-  const ids = name.includes(':') ? [name] : [`service:${name}`, `vm:${name}`];
+  const ids = candidateIds(name);
   const [found] = ids.flatMap((id) => services.filter((service) => service.id === id));
   const service = found?.id ?? ids[0] ?? name;
   const verb = found?.hasGuest || service.startsWith('vm:') ? 'migrate' : 'relocate';
@@ -66,7 +62,7 @@ export async function serviceCommand(
           json === true || quiet === true,
         );
   const { service: name, verb } = command;
-  const id = name.includes(':') ? name : `service:${name}`;
+  const id = serviceId(name);
   const result = await request(id);
   // A name without a prefix refers to a guest if no service has that name.
   const ofGuest = result.code === 'NOSERVICE' && id !== name ? await request(`vm:${name}`) : result;
@@ -84,17 +80,13 @@ function execute(client: ControlClient, command: ServiceCommand, isSilent: boole
     hasMoved = command.verb === 'migrate' && name === 'service.started';
     return true;
   };
-  const send = (): Promise<CommandResult> => client.service(command);
-  return isSilent ? send() : withProgress(client, concerns, send);
+  return withProgress(client, concerns, () => client.service(command), { isSilent });
 }
 
 /** Prints the result. Without `json`, a failure is thrown as a CliError. */
 export function report(result: CommandResult, subject: string, verb: string, json: boolean): number {
   const good = isGood(result);
-  if (json) {
-    print(JSON.stringify(result));
-    return good ? 0 : 1;
-  }
+  if (json) return printJson(result, good);
   const line = resultLine(result, subject, verb);
   if (!good) throw new CliError(line);
   print(line);

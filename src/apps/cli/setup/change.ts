@@ -2,11 +2,13 @@
  * Changes an existing cluster.xml: shows the diff, asks for confirmation, and pushes the new version. If picketd is
  * down, the file is copied to the hosts instead.
  */
+
+import type { Problem } from '#src/admin/setup/answers.ts';
 import { CLUSTER_FILE, good } from '#src/admin/setup/cluster-files.ts';
-import { reachHost, routeTo } from '#src/admin/setup/hosts.ts';
+import { reachHost, routeTo, withShells } from '#src/admin/setup/hosts.ts';
 import { type Placed, placeFiles } from '#src/admin/setup/place-files.ts';
 import type { ControlClient } from '#src/api/client.ts';
-import { ControlError } from '#src/api/client-error.ts';
+import { isControlError } from '#src/api/client-error.ts';
 import { type Asker, agrees } from '#src/apps/cli/shared/ask.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import type { EditedText } from '#src/base/xml/edit.ts';
@@ -17,8 +19,8 @@ import { changeConfig } from '../config/commands.ts';
 import { readConfig } from '../shared/given-file.ts';
 import { readHostname } from '../shared/hostname.ts';
 import { CliError, canceled, noTerminal } from '../shared/run.ts';
-import { print, printError } from '../shared/terminal.ts';
-import type { SetupPorts } from './ports.ts';
+import { print, printError, printJson } from '../shared/terminal.ts';
+import { createSetupPorts, type SetupPorts } from './ports.ts';
 
 export interface ChangeOptions {
   readonly json?: boolean;
@@ -41,7 +43,7 @@ export async function currentConfig(client: ControlClient): Promise<Standing> {
     const { text } = await client.config.show();
     return { text, config: good(text), client };
   } catch (error) {
-    if (!(error instanceof ControlError) || error.kind !== 'no-daemon') throw error;
+    if (!isControlError(error, 'no-daemon')) throw error;
     const files = createFiles();
     if ((await files.stat(CLUSTER_FILE)) === undefined)
       throw new CliError('no cluster is configured yet. To create one, run: picket init');
@@ -64,11 +66,30 @@ export async function isAgreed(
   const { json, dryRun } = options;
   if (json !== true) print(['cluster.xml:', ...diff.map(oneLine), ...effects].join('\n'));
   if (dryRun === true) {
-    if (json === true) print(JSON.stringify({ ok: true, changed: false, diff, ...details }));
+    if (json === true) printJson({ ok: true, changed: false, diff, ...details });
     return false;
   }
   await confirmChange(options, asker);
   return true;
+}
+
+/** Throws CliError if the edit has failed, or if its result is invalid. */
+export function validEdit(edited: EditedText | Problem): EditedText {
+  if ('problem' in edited) throw new CliError(`cannot edit cluster.xml: ${edited.problem}`);
+  good(edited.text);
+  return edited;
+}
+
+/** Shows the change, asks for confirmation, and applies it. Returns the exit code. */
+export function confirmAndApply(
+  standing: Standing,
+  edited: EditedText,
+  why: string,
+  options: ChangeOptions,
+): Promise<number> {
+  return withShells(createSetupPorts(options.json !== true), async (ports) =>
+    (await isAgreed(edited, options, ports)) ? applyConfigText(standing, edited, why, options, ports) : 0,
+  );
 }
 
 /** Throws CliError unless the user agrees or has specified --yes. */
@@ -95,12 +116,10 @@ export async function applyConfigText(
   const hosts = await replaceFiles(standing, text, ports);
   const succeeded = Object.values(hosts).every((how) => how === 'written' || how === 'same');
   if (json === true)
-    print(JSON.stringify({ ok: succeeded, changed: Object.values(hosts).includes('written'), hosts }));
-  else {
-    for (const [node, how] of Object.entries(hosts))
-      (succeeded ? print : printError)(`${node}: ${CLUSTER_FILE} ${describeResult(how)}`);
-    print('Picket is not running on this host. The new file takes effect when Picket starts on all hosts.');
-  }
+    return printJson({ ok: succeeded, changed: Object.values(hosts).includes('written'), hosts }, succeeded);
+  for (const [node, how] of Object.entries(hosts))
+    (succeeded ? print : printError)(`${node}: ${CLUSTER_FILE} ${describeResult(how)}`);
+  print('Picket is not running on this host. The new file takes effect when Picket starts on all hosts.');
   return succeeded ? 0 : 1;
 }
 

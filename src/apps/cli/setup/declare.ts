@@ -1,8 +1,5 @@
 /** Declares `picket init`, `picket node add|remove`, `picket witness add|remove` and `picket service list|add|remove`. */
-import type { Command } from 'commander';
-import { type End, IF_NEEDED, subcommand } from '#src/apps/cli/shared/subcommand.ts';
-import type { ChangeOptions } from './change.ts';
-import type { NodeOptions, RemoveOptions } from './node-command.ts';
+import { type CliCommand, IF_NEEDED, setExitCode, subcommand } from '../shared/subcommand.ts';
 import type { InitOptions } from './options.ts';
 import type { ServiceOptions } from './service-options.ts';
 
@@ -11,8 +8,8 @@ const NO_DRILL = [
   'do not reset idle hosts to test their watchdogs, which self-fencing requires',
 ] as const;
 
-export function declareInit(program: Command, done: (code: number) => void): void {
-  program
+export function declareInit(program: CliCommand): void {
+  const init = program
     .command('init')
     .description('create a cluster from this host and its peers')
     .option(
@@ -40,14 +37,8 @@ export function declareInit(program: Command, done: (code: number) => void): voi
     .option(
       '--pdu <node=outlets...>',
       "also fence through a switched PDU; give ADDRESS:OUTLET for each of the node's power supplies, separated by commas",
-    )
-    .option('--pdu-agent <agent>', 'fence agent of the PDUs (default: fence_apc_snmp)')
-    .option('--pdu-user <user>', 'PDU user (omit it for an SNMP community)')
-    .option(
-      '--pdu-password-file <file>',
-      'file with the PDU password or SNMP community, or - for standard input',
-    )
-    .option('--pdu-option <name=value...>', 'set an attribute of the PDUs, such as snmp_version=2c')
+    );
+  withPduOptions(init)
     .option('--no-fencing', 'allow nodes without a fence device')
     .option('--watchdog', 'use watchdog self-fencing for nodes without a BMC')
     .option(
@@ -70,13 +61,13 @@ export function declareInit(program: Command, done: (code: number) => void): voi
     .option('--dry-run', 'show cluster.xml without writing anything')
     .option('-y, --yes', 'write the files without asking for confirmation')
     .option('--json', 'print JSON')
-    .addHelpText(
-      'after',
-      '\nExamples:\n  picket init\n  picket init --node 10.20.0.2 --witness 10.20.0.9 --bmc-user admin --bmc-password-file /root/bmc --start --yes',
+    .example(
+      'init',
+      'init --node 10.20.0.2 --witness 10.20.0.9 --bmc-user admin --bmc-password-file /root/bmc --start --yes',
     )
     .action(async (options: InitOptions) => {
       const { initCommand } = await import('./init-command.ts');
-      done(await initCommand(options));
+      setExitCode(await initCommand(options));
     });
   program
     .command('probe-device', { hidden: true })
@@ -85,36 +76,26 @@ export function declareInit(program: Command, done: (code: number) => void): voi
     )
     .action(async () => {
       const { probeDeviceCommand } = await import('./probe-command.ts');
-      done(await probeDeviceCommand());
+      setExitCode(await probeDeviceCommand());
     });
 }
 
-export function declareService(program: Command, end: End): void {
+export function declareService(program: CliCommand): void {
   const service = program
     .command('service')
     .description('list, add or remove services')
-    .addHelpText('after', '\nExample:\n  picket service list');
-  service
-    .command('list')
-    .description('list all services and managed guests with their state and node')
-    .option('--json', 'print JSON')
-    .addHelpText('after', '\nExample:\n  picket service list')
-    .action(async (options: { readonly json?: boolean }, command: Command) => {
-      const { serviceListCommand } = await import('../services/list.ts');
-      await end(command, (client) => serviceListCommand(client, options));
-    });
+    .example('service list');
+  subcommand(service, 'list', 'list all services and managed guests with their state and node')
+    .example('service list')
+    .runLazily(async () => (await import('../services/list.ts')).serviceListCommand);
   service
     .command('remove <service>')
     .description('remove a service or guest from cluster.xml, after showing what will stop')
     .option(...IF_NEEDED)
-    .option('--dry-run', 'show the change without applying it')
-    .option('-y, --yes', 'do not ask for confirmation')
+    .confirmable()
     .option('--json', 'print JSON')
-    .addHelpText('after', '\nExample:\n  picket service remove service:shop')
-    .action(async (name: string, options: ChangeOptions, command: Command) => {
-      const { serviceRemoveCommand } = await import('./service-remove.ts');
-      await end(command, (client) => serviceRemoveCommand(client, name, options));
-    });
+    .example('service remove service:shop')
+    .runLazily(async () => (await import('./service-remove.ts')).serviceRemoveCommand);
   service
     .command('add [kind] [name]')
     .description('add a service of kind address, filesystem, web or database; resources can be combined')
@@ -126,41 +107,26 @@ export function declareService(program: Command, end: End): void {
     .option('--drbd <resource>', 'DRBD resource that holds the file system')
     .option('--domain <name>', 'failover domain of the service')
     .option(...IF_NEEDED)
-    .option('--dry-run', 'show the change without applying it')
-    .option('-y, --yes', 'do not ask for confirmation')
+    .confirmable()
     .option('--json', 'print JSON')
-    .addHelpText(
-      'after',
-      '\nExamples:\n  picket service add\n  picket service add web shop --unit nginx --address 10.20.0.80/24 --device UUID=... --mount /srv/shop',
+    .example(
+      'service add',
+      'service add web shop --unit nginx --address 10.20.0.80/24 --device UUID=... --mount /srv/shop',
     )
-    .action(
-      async (
-        kind: string | undefined,
-        name: string | undefined,
-        options: ServiceOptions,
-        command: Command,
-      ) => {
-        const { serviceAddCommand } = await import('./service-command.ts');
-        await end(command, (client) => serviceAddCommand(client, { kind, name }, options));
-      },
+    .run(async (client, kind: string | undefined, name: string | undefined, options: ServiceOptions) =>
+      (await import('./service-command.ts')).serviceAddCommand(client, { kind, name }, options),
     );
 }
 
-export function declareNode(program: Command, end: End): void {
+export function declareNode(program: CliCommand): void {
   const node = program
     .command('node')
     .description('list, add, remove or rebuild cluster nodes')
-    .addHelpText('after', '\nExample:\n  picket node add 10.20.0.3');
-  node
-    .command('list')
-    .description('list all nodes, with their states, links and numbers of services')
-    .option('--json', 'print JSON')
-    .addHelpText('after', '\nExample:\n  picket node list')
-    .action(async (options: { readonly json?: boolean }, command: Command) => {
-      const { nodeListCommand } = await import('../nodes/list.ts');
-      await end(command, (client) => nodeListCommand(client, options));
-    });
-  node
+    .example('node add 10.20.0.3');
+  subcommand(node, 'list', 'list all nodes, with their states, links and numbers of services')
+    .example('node list')
+    .runLazily(async () => (await import('../nodes/list.ts')).nodeListCommand);
+  const add = node
     .command('add <host>')
     .description(
       'add a host to the cluster; the daemons restart one at a time while the services keep running',
@@ -173,14 +139,8 @@ export function declareNode(program: Command, end: End): void {
     .option(
       '--pdu <outlets...>',
       "also fence through a switched PDU; give ADDRESS:OUTLET for each of the host's power supplies, separated by commas",
-    )
-    .option('--pdu-agent <agent>', 'fence agent of the PDUs (default: fence_apc_snmp)')
-    .option('--pdu-user <user>', 'PDU user (omit it for an SNMP community)')
-    .option(
-      '--pdu-password-file <file>',
-      'file with the PDU password or SNMP community, or - for standard input',
-    )
-    .option('--pdu-option <name=value...>', 'set an attribute of the PDUs, such as snmp_version=2c')
+    );
+  withPduOptions(add)
     .option(
       '--watchdog-fallback',
       "use watchdog self-fencing as the node's last method (default if another node uses it and the watchdog is suitable)",
@@ -190,71 +150,50 @@ export function declareNode(program: Command, end: End): void {
     .option('--no-bmc-watchdog', "do not load the drivers for the timer of the host's BMC")
     .option('--no-fencing', 'allow a node without a fence device')
     .option(...IF_NEEDED)
-    .option('--dry-run', 'show the change without applying it')
-    .option('-y, --yes', 'do not ask for confirmation')
+    .confirmable()
     .option('--json', 'print JSON')
-    .addHelpText(
-      'after',
-      '\nExamples:\n  picket node add 10.20.0.3\n  picket node add n3=10.20.0.3,10.10.0.3 --bmc 10.20.51.3 --bmc-user picket',
-    )
-    .action(async (host: string, options: NodeOptions, command: Command) => {
-      const { nodeAddCommand } = await import('./node-command.ts');
-      await end(command, (client) => nodeAddCommand(client, host, options));
-    });
+    .example('node add 10.20.0.3', 'node add n3=10.20.0.3,10.10.0.3 --bmc 10.20.51.3 --bmc-user picket')
+    .runLazily(async () => (await import('./node-command.ts')).nodeAddCommand);
   node
     .command('remove <node>')
     .description('remove a node permanently, after moving its services to other nodes')
     .option('--force', 'remove the node even if it has DRBD copies')
     .option(...IF_NEEDED)
-    .option('--dry-run', 'show the change without applying it')
-    .option('-y, --yes', 'do not ask for confirmation')
+    .confirmable()
     .option('--json', 'print JSON')
-    .addHelpText('after', '\nExample:\n  picket node remove n3')
-    .action(async (name: string, options: RemoveOptions, command: Command) => {
-      const { nodeRemoveCommand } = await import('./node-command.ts');
-      await end(command, (client) => nodeRemoveCommand(client, name, options));
-    });
+    .example('node remove n3')
+    .runLazily(async () => (await import('./node-command.ts')).nodeRemoveCommand);
 }
 
-export function declareWitness(program: Command, end: End): void {
+export function declareWitness(program: CliCommand): void {
   const witness = program
     .command('witness')
     .description('add or remove the witness, which gives a two-node cluster its third vote')
-    .addHelpText('after', '\nExample:\n  picket witness add 10.20.0.9');
-  const change = (usage: string, summary: string, example: string): Command =>
-    subcommand(witness, usage, summary, example)
-      .option('--dry-run', 'show the change without applying it')
-      .option('-y, --yes', 'do not ask for confirmation')
-      .option('--force', 'replace an unfinished change');
-  change(
-    'add <host>',
-    'set up and test a witness over SSH, and add self-fencing; the services keep running',
-    'witness add 10.20.0.9',
-  )
+    .example('witness add 10.20.0.9');
+  const change = (usage: string, summary: string): CliCommand =>
+    subcommand(witness, usage, summary).confirmable().option('--force', 'replace an unfinished change');
+  change('add <host>', 'set up and test a witness over SSH, and add self-fencing; the services keep running')
+    .example('witness add 10.20.0.9')
     .option('--watchdog-fallback', 'require self-fencing, even with a virtual or software watchdog')
     .option('--no-watchdog-fallback', 'do not set up self-fencing')
     .option(...NO_DRILL)
-    .action(async (host: string, _options: unknown, command: Command) => {
-      const { witnessAddCommand } = await import('./witness-command.ts');
-      await end(command, (client) => witnessAddCommand(client, host, command.opts()));
-    });
-  change(
-    'remove',
-    'remove the witness, even if it has failed; the services keep running',
-    'witness remove',
-  ).action(async (_options: unknown, command: Command) => {
-    const { witnessRemoveCommand } = await import('./witness-command.ts');
-    await end(command, (client) => witnessRemoveCommand(client, command.opts()));
-  });
-  subcommand(
-    witness,
-    'key <file>',
-    'write the key for a witness that you start manually',
-    'witness key authkey',
-  )
+    .runLazily(async () => (await import('./witness-command.ts')).witnessAddCommand);
+  change('remove', 'remove the witness, even if it has failed; the services keep running')
+    .example('witness remove')
+    .runLazily(async () => (await import('./witness-command.ts')).witnessRemoveCommand);
+  subcommand(witness, 'key <file>', 'write the key for a witness that you start manually')
+    .example('witness key authkey')
     .option('--config <file>', 'read this file instead of /etc/picket/cluster.xml')
-    .action(async (file: string, _options: unknown, command: Command) => {
-      const { witnessKeyCommand } = await import('./witness-key-command.ts');
-      await end(command, () => witnessKeyCommand(file, command.opts()));
-    });
+    .runLazily(async () => (await import('./witness-key-command.ts')).witnessKeyCommand);
+}
+
+function withPduOptions(command: CliCommand): CliCommand {
+  return command
+    .option('--pdu-agent <agent>', 'fence agent of the PDUs (default: fence_apc_snmp)')
+    .option('--pdu-user <user>', 'PDU user (omit it for an SNMP community)')
+    .option(
+      '--pdu-password-file <file>',
+      'file with the PDU password or SNMP community, or - for standard input',
+    )
+    .option('--pdu-option <name=value...>', 'set an attribute of the PDUs, such as snmp_version=2c');
 }

@@ -36,7 +36,7 @@ export async function gatherHosts(
   own: SetupHost,
   { asker, open }: Pick<GatherDeps, 'asker' | 'open'>,
 ): Promise<readonly SetupHost[]> {
-  const given = (options.node ?? []).map((text) => must(readHost(text), '--node'));
+  const given = (options.node ?? []).map((text) => valid(readHost(text), '--node'));
   const isOwn = ({ name }: GivenHost): boolean => name === own.name;
   const hosts: SetupHost[] = [{ ...own, ips: given.find(isOwn)?.ips ?? [] }];
   for (const one of given) if (!isOwn(one)) hosts.push(await joinHost(one, { asker, open }));
@@ -94,16 +94,19 @@ export async function joinHost(
   if (ips.length === 0 && UNKNOWN.test(found.why))
     throw new UnknownHost(`unknown host ${reach} (${found.why}). Specify its address instead`, 2);
   const why = `cannot log in to ${reach} as root over SSH: ${found.why}`;
-  if (asker === undefined && (given.name === undefined || ips.length === 0))
+  const unreachable = { inventory: undefined, shell: undefined };
+  asker?.print(`  ${why}. You can continue and copy the files there later.`);
+  if (given.name !== undefined && ips.length > 0)
+    return { name: given.name, reach: ips[0], ips, ...unreachable };
+  if (asker === undefined)
     throw new CliError(
       `${why}. Verify that ssh root@${reach} works. To continue without SSH and copy the files there later, use --node NAME=ADDRESS`,
     );
-  asker?.print(`  ${why}. You can continue and copy the files there later.`);
   const name =
     given.name ??
-    (await askFor(must(asker), 'Host name (the output of uname -n on that host)', undefined, readName));
-  const known = ips.length > 0 ? ips : [await askFor(must(asker), `Address of ${name}`, undefined, readIp)];
-  return { name, reach: known[0], ips: known, inventory: undefined, shell: undefined };
+    (await askFor(asker, 'Host name (the output of uname -n on that host)', undefined, readName));
+  const known = ips.length > 0 ? ips : [await askFor(asker, `Address of ${name}`, undefined, readIp)];
+  return { name, reach: known[0], ips: known, ...unreachable };
 }
 
 /**
@@ -123,7 +126,7 @@ export async function gatherAnswers(
   const missing =
     deps.asker === undefined && options.yes !== true && options.dryRun !== true ? ['--yes'] : [];
   if (hosts.length < 2) missing.push('--node ADDRESS of the second host');
-  const networks = hosts.length < 2 ? [] : must(heartbeatNetworks(hosts));
+  const networks = hosts.length < 2 ? [] : valid(heartbeatNetworks(hosts));
   const links =
     asker === undefined || options.node !== undefined
       ? networks
@@ -149,7 +152,7 @@ export async function gatherAnswers(
   const ping = needsPingTarget ? await gatherPing(options, hosts, nodes, asker) : undefined;
   const name =
     options.name !== undefined || asker === undefined
-      ? must(readName(options.name ?? DEFAULT_NAME), '--name')
+      ? valid(readName(options.name ?? DEFAULT_NAME), '--name')
       : await askFor(asker, 'Cluster name', DEFAULT_NAME, readName);
   return {
     name,
@@ -217,7 +220,7 @@ async function gatherPing(
   asker: Asker | undefined,
 ): Promise<string | undefined> {
   if (ping === false) return undefined;
-  if (typeof ping === 'string') return must(readIp(ping), '--ping');
+  if (typeof ping === 'string') return valid(readIp(ping), '--ping');
   const router = commonRouter(
     hosts,
     nodes.flatMap(({ ips, bmc }) => [...ips, bmc?.ip]),
@@ -227,12 +230,6 @@ async function gatherPing(
     'Router that both nodes can ping to detect isolation (see docs/other-setups.md; - for none)';
   const answer = await askFor(asker, question, router ?? '-', (text) => (text === '-' ? text : readIp(text)));
   return answer === '-' ? undefined : answer;
-}
-
-/** Returns the value, or throws its problem as a usage error. */
-function must<T>(found: T | Problem | undefined, option = ''): T {
-  if (found === undefined) throw new CliError('cannot prompt without a terminal', 2);
-  return valid(found, option);
 }
 
 /** Determines the recipients of a new cluster's alerts. */

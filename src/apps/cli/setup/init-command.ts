@@ -13,17 +13,16 @@ import { storeDestination } from '#src/admin/setup/ssh-destinations.ts';
 import { equipWitness, testOmittedWitness, witnessPlan } from '#src/admin/setup/start-witness.ts';
 import { createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { pathRows } from '#src/apps/cli/fencing/fence-test-command.ts';
+import { pathTable } from '#src/apps/cli/fencing/fence-test-command.ts';
 import { agrees } from '#src/apps/cli/shared/ask.ts';
 import { CliError, explain } from '#src/apps/cli/shared/run.ts';
-import { palette, print, printError, printFile, width } from '#src/apps/cli/shared/terminal.ts';
+import { print, printError, printFile, printJson } from '#src/apps/cli/shared/terminal.ts';
 import type { Millis, Shell } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { listed } from '#src/conditions/format.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { commandFile } from '#src/host/installation.ts';
 import { isStandIn } from '#src/libvirt/stand-in-name.ts';
-import { columns } from '#src/views/columns.ts';
 import { drbdResourcesOf } from '#src/views/web/storage.ts';
 import { awaitMembers } from './await-members.ts';
 import { applyBmcWatchdogs, type HostChange, planBmcWatchdogs } from './bmc-watchdogs.ts';
@@ -50,7 +49,7 @@ export async function initCommand(
     return await withShells(ports, (all) => setUp(options, all));
   } catch (error) {
     if (options.json === true)
-      print(JSON.stringify({ ok: false, kind: 'error', error: explain(error), notes: ports.notes }));
+      printJson({ ok: false, kind: 'error', error: explain(error), notes: ports.notes });
     throw error;
   }
 }
@@ -65,8 +64,7 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
   const summary = fencingSummary(plan.config, ports.notes);
   if (options.dryRun === true) {
     const xml = withoutSecrets(plan.files.at(-1)?.text ?? '');
-    if (options.json === true)
-      print(JSON.stringify({ ok: true, changed: false, file: CLUSTER_FILE, xml, ...summary }));
+    if (options.json === true) printJson({ ok: true, changed: false, file: CLUSTER_FILE, xml, ...summary });
     return 0;
   }
   await storeDestinations(shell, plan);
@@ -81,7 +79,7 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
   for (const path of plan.missing) output(`cluster.xml refers to ${path}, but no host has that file`);
   const witness = await equipWitness(plan, outcomes);
   const fences = await testFences(plan, picket);
-  if (fences.length > 0) output(columns(pathRows(fences, palette()), width(), 0).join('\n'));
+  if (fences.length > 0) output(pathTable(fences));
   // After a problem, the user decides again whether to start.
   const isClean =
     outcomes.every(({ problems }) => problems.length === 0) &&
@@ -112,22 +110,20 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
     outcomes.every(({ files }) => !Object.values(files).includes('other')) &&
     fences.every(({ ok }) => ok);
   if (options.json === true)
-    print(
-      JSON.stringify({
-        ok: succeeded,
-        changed:
-          started.areNew ||
-          Object.values(drills.results).includes('passed') ||
-          outcomes.some(({ files }) => Object.values(files).includes('written')),
-        file: CLUSTER_FILE,
-        hosts: outcomes,
-        fences,
-        started: started.nodes,
-        watchdogs: drills.results,
-        ...summary,
-        ...(errors.length > 0 && { error: stripVTControlCharacters(errors.join('\n')) }),
-      }),
-    );
+    printJson({
+      ok: succeeded,
+      changed:
+        started.areNew ||
+        Object.values(drills.results).includes('passed') ||
+        outcomes.some(({ files }) => Object.values(files).includes('written')),
+      file: CLUSTER_FILE,
+      hosts: outcomes,
+      fences,
+      started: started.nodes,
+      watchdogs: drills.results,
+      ...summary,
+      ...(errors.length > 0 && { error: stripVTControlCharacters(errors.join('\n')) }),
+    });
   for (const problem of started.problems) output(oneLine(problem));
   if (apart.length > 0) {
     output(apart.join('\n'));
@@ -244,9 +240,7 @@ async function withBmcWatchdogs(plan: Plan, options: InitOptions, ports: SetupPo
 }
 
 function hostLine({ node, files, problems }: HostOutcome): string {
-  const written = Object.entries(files)
-    .filter(([, how]) => how === 'written')
-    .map(([path]) => path);
+  const written = Object.keys(files).filter((path) => files[path] === 'written');
   const isThere = Object.values(files).includes('same');
   const what =
     written.length > 0
@@ -314,37 +308,23 @@ export function nextSteps(
   );
   const used = drbdResourcesOf(config);
   const resource = hosts.flatMap(({ inventory }) => inventory?.drbd ?? []).find((name) => !used.has(name));
-  const steps: (readonly [command: string, why: string])[] = [
-    ...(idle.length === 0 ? [] : [['systemctl enable --now picket', `on ${listed(idle)}`] as const]),
-    ...(witness === undefined || hasWitness
-      ? []
-      : [[`picket witness add ${witness.host}`, 'set up and test the witness'] as const]),
-    ['picket status', 'show problems and how to fix them'],
-    config.alerts === undefined
-      ? ['picket notify add', 'send alerts by mail, Slack or ntfy']
-      : ['picket notify test', 'verify that alerts reach you'],
-    ...[...guests]
-      .slice(0, MOST_GUESTS)
-      .map((name) => [`picket guest add ${name}`, 'add this libvirt guest to the cluster'] as const),
-    ...(resource === undefined
-      ? [['picket disk init DEVICE', 'set up replicated storage for new guests'] as const]
-      : [
-          [
-            `picket guest add NAME --disk-drbd ${resource}`,
-            'add a guest whose disk is replicated by DRBD',
-          ] as const,
-        ]),
-    ['picket service add', 'add an IP address, a file system, a web server or a database'],
-    ['picket drill NODE', 'verify that fencing works, with a real power-off'],
-    ...(idle.length > 0 && config.nodes.some(hasSelfMethod)
-      ? [
-          [
-            'picket drill NODE --watchdog',
-            'test the watchdog of each host, which self-fencing requires',
-          ] as const,
-        ]
-      : []),
-  ];
+  const steps: [command: string, why: string][] = [];
+  const suggest = (command: string, why: string): void => void steps.push([command, why]);
+  if (idle.length > 0) suggest('systemctl enable --now picket', `on ${listed(idle)}`);
+  if (witness !== undefined && !hasWitness)
+    suggest(`picket witness add ${witness.host}`, 'set up and test the witness');
+  suggest('picket status', 'show problems and how to fix them');
+  if (config.alerts === undefined) suggest('picket notify add', 'send alerts by mail, Slack or ntfy');
+  else suggest('picket notify test', 'verify that alerts reach you');
+  for (const name of [...guests].slice(0, MOST_GUESTS))
+    suggest(`picket guest add ${name}`, 'add this libvirt guest to the cluster');
+  if (resource === undefined) suggest('picket disk init DEVICE', 'set up replicated storage for new guests');
+  else
+    suggest(`picket guest add NAME --disk-drbd ${resource}`, 'add a guest whose disk is replicated by DRBD');
+  suggest('picket service add', 'add an IP address, a file system, a web server or a database');
+  suggest('picket drill NODE', 'verify that fencing works, with a real power-off');
+  if (idle.length > 0 && config.nodes.some(hasSelfMethod))
+    suggest('picket drill NODE --watchdog', 'test the watchdog of each host, which self-fencing requires');
   const wide = Math.max(...steps.map(([command]) => command.length));
   return ['Next:', ...steps.map(([command, why]) => `  ${command.padEnd(wide)}   ${why}`)];
 }

@@ -99,14 +99,12 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
         options,
       );
     }
-    const hosts = await hostsOf(
-      config.nodes.filter((one) => one.name !== name),
-      ports,
-    );
+    const hosts = await hostsExcept(name, config, ports);
     let edited = isListed ? { text, diff: [] } : unfinished;
     let secrets: readonly HostFile[] = [];
     if (edited === undefined || findNode(good(edited.text).nodes, name) === undefined) {
-      const missing = missingOptions(options, ports);
+      const missing =
+        ports.asker === undefined && options.yes !== true && options.dryRun !== true ? ['--yes'] : [];
       const fencing = await gatherFencing(options, [fresh], { existing: config }, ports, missing);
       if (missing.length > 0)
         throw new CliError(`cannot prompt without a terminal. Missing options: ${missing.join(', ')}`, 2);
@@ -141,10 +139,7 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
       },
       async start() {
         await runOnNode({ name, shell }, 'systemctl enable --now picket');
-        await awaitJoin(
-          { name, shell },
-          grown.nodes.map((one) => one.name),
-        );
+        await awaitJoin({ name, shell }, grown);
         if (options.json !== true) print(`${name} joined the cluster`);
         session.afterward(async () => {
           const setup = { config: grown, hosts: [fresh], added: [name], status: () => client.status() };
@@ -204,10 +199,7 @@ export function nodeRemoveCommand(
       throw new CliError(
         `${node.name} cannot be removed, because the witness requires two nodes\n  ${REPLACE_HOST}\n  Otherwise, while ${node.name} is online, first run picket node add or picket witness remove`,
       );
-    const hosts = await hostsOf(
-      config.nodes.filter((one) => one !== node),
-      ports,
-    );
+    const hosts = await hostsExcept(node.name, config, ports);
     const remaining = await Promise.all(
       hosts.map(async ({ shell }) => ({ ips: [], inventory: await readInventory(shell) })),
     );
@@ -376,10 +368,6 @@ async function statusOn(shell: Shell): Promise<StatusDocument | undefined> {
   return status?.nodes === undefined ? undefined : status;
 }
 
-function missingOptions({ yes, dryRun }: ChangeOptions, { asker }: SetupPorts): string[] {
-  return asker === undefined && yes !== true && dryRun !== true ? ['--yes'] : [];
-}
-
 function addressesOf({ nodes, heartbeat: { links } }: ClusterConfig, fresh: SetupHost): readonly string[] {
   const [model] = nodes;
   const ips = links.map((link) => model?.addresses.find((address) => address.link === link)?.ip ?? '');
@@ -391,11 +379,15 @@ function addressesOf({ nodes, heartbeat: { links } }: ClusterConfig, fresh: Setu
   return networks.map((network) => network.ips[1] ?? '');
 }
 
-/** Opens shells on the given nodes. If a login fails, it throws CliError before anything is changed. */
-async function hostsOf(nodes: ClusterConfig['nodes'], { open }: SetupPorts): Promise<readonly DaemonHost[]> {
+/** Opens shells on the other nodes. If a login fails, it throws CliError before anything is changed. */
+async function hostsExcept(
+  except: string,
+  { nodes }: ClusterConfig,
+  { open }: SetupPorts,
+): Promise<readonly DaemonHost[]> {
   const hostname = await readHostname(createFiles());
   const hosts: DaemonHost[] = [];
-  for (const node of nodes) {
+  for (const node of nodes.filter(({ name }) => name !== except)) {
     const { name } = node;
     const found = isSameHost(name, hostname) ? { shell: open() } : await reachHost(open, routeTo(node));
     if ('why' in found)
@@ -437,8 +429,9 @@ async function runOnNode({ name, shell }: DaemonHost, line: string): Promise<voi
   }
 }
 
-/** Waits until the host's daemon is in a view with all of the given nodes. Otherwise throws CliError with the causes. */
-async function awaitJoin({ name, shell }: DaemonHost, names: readonly string[]): Promise<void> {
+/** Waits until the host's daemon is in a view with all nodes. Otherwise throws CliError with the causes. */
+async function awaitJoin({ name, shell }: DaemonHost, { nodes }: ClusterConfig): Promise<void> {
+  const names = nodes.map((one) => one.name);
   const { causes } = await awaitMembers(names, JOIN_TIMEOUT_MS, () => statusOn(shell));
   const next = `${name} joins as soon as the cause is fixed. Then run the same command again. It finishes the change, or reports that ${name} is already a cluster node`;
   if (causes !== undefined)

@@ -2,7 +2,7 @@
 import { metadataReader } from '#src/admin/setup/device-options.ts';
 import { openRootShell } from '#src/admin/setup/login.ts';
 import { localProbe, type Probe } from '#src/admin/setup/probe.ts';
-import { type TryPorts, testFromHere } from '#src/admin/setup/try-device.ts';
+import type { TryPorts } from '#src/admin/setup/try-device.ts';
 import { terminalAsker } from '#src/apps/cli/shared/ask.ts';
 import { NO_LOG, type Random } from '#src/base/ports.ts';
 import { readTextFile } from '#src/base/text-file.ts';
@@ -61,15 +61,7 @@ async function readSecret(path: string): Promise<string> {
   return line;
 }
 
-/** Tests a node's configured fence devices from this host. */
-export function createTester(): (
-  ...about: Tail<Parameters<typeof testFromHere>>
-) => ReturnType<typeof testFromHere> {
-  const ports = createTryPorts();
-  return (config, node, self) => testFromHere(ports, config, node, self);
-}
-
-function createTryPorts(): TryPorts {
+export function createTryPorts(): TryPorts {
   return {
     clock: createClock(),
     commands: createCommands(),
@@ -79,5 +71,3 @@ function createTryPorts(): TryPorts {
     files: createFiles(),
   };
 }
-
-type Tail<T extends readonly unknown[]> = T extends readonly [unknown, ...infer Rest] ? Rest : never;

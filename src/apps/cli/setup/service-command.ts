@@ -1,6 +1,5 @@
 /** `picket service add`: adds a common kind of service as described in docs/agents.md, after checking the hosts. */
 
-import { good } from '#src/admin/setup/cluster-files.ts';
 import { holdersOn, type OpenShell, withShells } from '#src/admin/setup/hosts.ts';
 import { PATH_LINE } from '#src/admin/setup/inventory.ts';
 import { offersOf } from '#src/admin/setup/offers.ts';
@@ -31,7 +30,7 @@ import { differingAttributes } from '#src/config/services/guest-settings.ts';
 import { createFiles } from '#src/host/files.ts';
 import { missingLimit } from '#src/preflight/drbd/copy-nodes.ts';
 import { requireSame, unchanged } from '../shared/if-needed.ts';
-import { applyConfigText, currentConfig, isAgreed, type Standing } from './change.ts';
+import { applyConfigText, currentConfig, isAgreed, type Standing, validEdit } from './change.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
 import { gatherParts, readKind, type ServiceOptions, serviceName } from './service-options.ts';
 
@@ -71,12 +70,8 @@ async function add(
   const { asker, open } = ports;
   const standing = await currentConfig(client);
   const kind = await readKind(given.kind, asker);
-  if (given.name === undefined && asker === undefined)
-    throw new CliError('a service name is required: picket service add KIND NAME', 2);
-  const name =
-    given.name === undefined && asker !== undefined
-      ? await askFor(asker, 'Service name', undefined, (text) => text)
-      : (given.name ?? '');
+  const name = given.name ?? (asker && (await askFor(asker, 'Service name', undefined, (text) => text)));
+  if (name === undefined) throw new CliError('a service name is required: picket service add KIND NAME', 2);
   if (kind === 'guest') {
     const { drbd, ...others } = options;
     return guestAddCommand(client, name, { ...others, ...(drbd !== undefined && { diskDrbd: [drbd] }) });
@@ -99,18 +94,13 @@ async function add(
   const { domain } = options;
   const holders = parts.drbd === undefined ? [] : await holdersOn(shell, config);
   const nodes = missingLimit(config, { domain }, [parts.drbd ?? ''], holders);
-  const edited = addToRm(standing.text, serviceLines(name, parts, domain, nodes));
-  if ('problem' in edited) throw new CliError(`cannot edit cluster.xml: ${edited.problem}`);
-  good(edited.text);
+  const edited = validEdit(addToRm(standing.text, serviceLines(name, parts, domain, nodes)));
   const output = options.json === true ? (): void => {} : print;
   if (kind.name === 'database' && parts.fileSystem === undefined)
     output(
       `Without --device, each node has its own data. Data that ${name} writes does not move with the service.`,
     );
-  const survey =
-    parts.unit === undefined
-      ? undefined
-      : await surveyUnit(parts.unit, standing.config, await readHostname(createFiles()), open);
+  const survey = parts.unit === undefined ? undefined : await surveyUnit(parts.unit, config, open);
   const preview = await previewOf(standing, edited.text, name, options);
   if (survey !== undefined && parts.unit !== undefined)
     for (const line of surveyLines(survey, parts.unit)) output(line);
@@ -210,11 +200,8 @@ async function previewOf(
 async function checkThisHost(text: string, file: string): Promise<ConfigPreview['hosts']> {
   const { config, fencePlaces } = loadConfig(text, file, agents);
   if (config === undefined || fencePlaces === undefined) return [];
-  const { node = 'this host', problems } = await problemsHere(
-    { text, file, config, fencePlaces },
-    createFiles(),
-    false,
-  );
+  const read = { text, file, config, fencePlaces };
+  const { node = 'this host', problems } = await problemsHere(read, createFiles(), false);
   return [{ node, problems, reason: null }];
 }
 
@@ -228,9 +215,9 @@ function unitsOf(unit: string): readonly string[] {
 async function surveyUnit(
   unit: string,
   { nodes }: Pick<ClusterConfig, 'nodes'>,
-  hostname: string,
   open: OpenShell,
 ): Promise<UnitSurvey> {
+  const hostname = await readHostname(createFiles());
   const there: UnitThere[] = [];
   const unknown: (readonly [string, string])[] = [];
   const names = unitsOf(unit);

@@ -1,17 +1,14 @@
 /** `picket service remove`: removes a service from cluster.xml, after showing the effect on its resources. */
 
-import { good } from '#src/admin/setup/cluster-files.ts';
-import { withShells } from '#src/admin/setup/hosts.ts';
 import { removeService } from '#src/admin/setup/remove-service.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { diffLines } from '#src/apps/cli/config/diff-text.ts';
 import { CliError } from '#src/apps/cli/shared/run.ts';
 import { print } from '#src/apps/cli/shared/terminal.ts';
 import { oneLine } from '#src/base/safe-text.ts';
-import { noSuchService } from '#src/config/services/no-service.ts';
+import { candidateIds, noSuchService } from '#src/config/services/no-service.ts';
 import { unchanged } from '../shared/if-needed.ts';
-import { applyConfigText, type ChangeOptions, currentConfig, isAgreed } from './change.ts';
-import { createSetupPorts } from './ports.ts';
+import { type ChangeOptions, confirmAndApply, currentConfig, validEdit } from './change.ts';
 
 /** Returns exit code 0 once the service is removed on all nodes. */
 export async function serviceRemoveCommand(
@@ -21,20 +18,14 @@ export async function serviceRemoveCommand(
 ): Promise<number> {
   const standing = await currentConfig(client);
   const { services } = standing.config;
-  const ids = name.includes(':') ? [name] : [`service:${name}`, `vm:${name}`];
+  const ids = candidateIds(name);
   const id = ids.find((one) => services.some((service) => (service.instanceOf ?? service.id) === one));
   if (id === undefined && options.ifNeeded === true) return unchanged(`There is no service ${name}`, options);
   if (id === undefined) throw new CliError(noSuchService(ids[0] ?? name, services));
-  const edited = removeService(standing.text, id);
-  if ('problem' in edited) throw new CliError(`cannot edit cluster.xml: ${edited.problem}`);
-  good(edited.text);
+  const edited = validEdit(removeService(standing.text, id));
   if (standing.client !== undefined && options.json !== true) {
     const diff = await standing.client.config.diff(edited.text, 'cluster.xml');
     print(diffLines(diff).slice(1).map(oneLine).join('\n'));
   }
-  return withShells(createSetupPorts(options.json !== true), async (ports) =>
-    (await isAgreed(edited, options, ports))
-      ? applyConfigText(standing, edited, `${id} was removed`, options, ports)
-      : 0,
-  );
+  return confirmAndApply(standing, edited, `${id} was removed`, options);
 }

@@ -82,10 +82,8 @@ export function witnessAddCommand(
     if (isSelfFencing && next.watchdog?.lease === undefined) notes.push(SLOW_WATCHDOG);
     const plan = async (): Promise<Change> => {
       const request = { text: edited.text, name: CLUSTER_FILE, command: `witness add ${host}` };
-      const change = await planChange(client, request, active, {
-        ...options,
-        message: `the witness ${address} was set up`,
-      });
+      const message = `the witness ${address} was set up`;
+      const change = await planChange(client, request, active, { ...options, message });
       // An unfinished change of the voters may be waiting for a new witness, which needs no new version.
       if (edited.diff.length === 0 && change.result.state === 'refused') return UNCHANGED;
       accepted(change.result);
@@ -150,8 +148,15 @@ export function witnessRemoveCommand(client: ControlClient, options: WitnessOpti
       : { text: active.text, diff: [] };
     const second = valid(removeWitness(first.text, good(first.text), router));
     const next = good(second.text);
-    const plan = (edited: EditedText, base: ConfigDocument): Promise<Change> =>
-      planned(client, edited, base, { ...options, message: 'the witness was removed' }, 'witness remove');
+    const plan = async ({ text }: EditedText, base: ConfigDocument): Promise<Change> => {
+      const request = { text, name: CLUSTER_FILE, command: 'witness remove' };
+      const change = await planChange(client, request, base, {
+        ...options,
+        message: 'the witness was removed',
+      });
+      accepted(change.result);
+      return change;
+    };
     let change = await plan(first.diff.length > 0 ? first : second, active);
     const details = {
       changed: false,
@@ -237,18 +242,6 @@ async function wantsSelfFencing(
     },
     report,
   );
-}
-
-async function planned(
-  client: ControlClient,
-  { text }: EditedText,
-  active: ConfigDocument,
-  options: ApplyOptions,
-  command: string,
-): Promise<Change> {
-  const change = await planChange(client, { text, name: CLUSTER_FILE, command }, active, options);
-  accepted(change.result);
-  return change;
 }
 
 function accepted(result: StepResult): void {

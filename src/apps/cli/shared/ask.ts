@@ -84,11 +84,10 @@ export function valid<T>(found: T | Problem, option = ''): T {
   return found;
 }
 
-export async function agrees(asker: Asker, question: string, proposal: boolean): Promise<boolean> {
-  const answer = await askFor(asker, question, proposal ? 'Y/n' : 'y/N', (text) => {
-    if (text === 'Y/n' || text === 'y/N') return proposal ? 'yes' : 'no';
-    if (/^(?:y|yes|n|no)$/i.test(text)) return /^y/i.test(text) ? 'yes' : 'no';
+export function agrees(asker: Asker, question: string, proposal: boolean): Promise<boolean> {
+  return askFor<boolean>(asker, question, proposal ? 'Y/n' : 'y/N', (text) => {
+    if (text === 'Y/n' || text === 'y/N') return proposal;
+    if (/^(?:y|yes|n|no)$/i.test(text)) return /^y/i.test(text);
     return { problem: `enter y or n, not "${text}"` };
   });
-  return answer === 'yes';
 }

@@ -6,11 +6,18 @@ import { findNode } from '#src/config/node-names.ts';
 import { CliError } from './run.ts';
 
 /** Throws a CliError that lists the valid names if the node is unknown. */
-export function requireNode({ nodes }: Pick<StatusDocument, 'nodes'>, node: string): string {
+export function givenNode<Node extends { readonly name: string }>(
+  { nodes }: { readonly nodes: readonly Node[] },
+  node: string,
+): Node {
   const found = findNode(nodes, node);
-  if (found !== undefined) return found.name;
+  if (found !== undefined) return found;
   const names = nodes.map(({ name }) => name).join(', ');
   throw new CliError(`unknown node ${node}. The cluster nodes are ${names}`);
+}
+
+export function requireNode(status: Pick<StatusDocument, 'nodes'>, node: string): string {
+  return givenNode(status, node).name;
 }
 
 /** Returns an unknown name unchanged, so that the daemon reports the error. */

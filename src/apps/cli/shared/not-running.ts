@@ -23,13 +23,10 @@ async function withObstacle(error: ControlError): Promise<ControlError> {
   const { findWithoutDaemon } = await import('../doctor/without-daemon.ts');
   const findings = await findWithoutDaemon(error, createClock().wall());
   // Only the findings that are listed before the one about the daemon prevent it from starting.
-  const before = findings.slice(
-    0,
-    findings.findIndex(({ area }) => area === 'daemon'),
-  );
-  const [first] = before.filter(
-    ({ area, severity }) => severity === 'error' && (area === 'cluster.xml' || area === 'key file'),
-  );
+  const daemon = findings.findIndex(({ area }) => area === 'daemon');
+  const first = findings
+    .slice(0, daemon)
+    .find(({ area, severity }) => severity === 'error' && (area === 'cluster.xml' || area === 'key file'));
   if (first === undefined) {
     const { hostHere } = await import('../doctor/host.ts');
     const { disk, unit } = await hostHere(createFiles());

@@ -8,13 +8,20 @@ import { printError } from './terminal.ts';
 /** The exit code that a shell reports after Ctrl-C. */
 const INTERRUPTED = 130;
 
+interface ProgressOptions {
+  /** Shows nothing, not even a forced power-off. */
+  readonly isSilent?: boolean | undefined;
+  readonly describe?: (event: ClusterEvent) => string;
+}
+
 /** Runs `operation` and shows the related events and any forced power-off. Ctrl-C stops only this program. */
 export async function withProgress<T>(
   client: ControlClient,
   concerns: (event: ClusterEvent) => boolean,
   operation: () => Promise<T>,
-  describe: (event: ClusterEvent) => string = ({ message }) => message,
+  { isSilent, describe = ({ message }) => message }: ProgressOptions = {},
 ): Promise<T> {
+  if (isSilent) return operation();
   const leaving = new AbortController();
   let following: Promise<void> = Promise.resolve();
   await new Promise<void>((ready) => {

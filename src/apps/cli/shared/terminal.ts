@@ -1,7 +1,12 @@
 /** Writes to standard output and standard error, with the terminal's width and colors. */
 import { styleText } from 'node:util';
 import { escapeControls } from '#src/base/safe-text.ts';
-import type { Paint, Palette } from '#src/views/columns.ts';
+import { columns, type Paint, type Palette, type Row } from '#src/views/columns.ts';
+
+export interface OutputOptions {
+  readonly json?: boolean;
+  readonly quiet?: boolean;
+}
 
 /** Colors are disabled if standard output is not a terminal or NO_COLOR is set. */
 export function palette(): Palette {
@@ -24,6 +29,21 @@ export function width(): number {
   return Number.isInteger(columns) && columns > 0 ? columns : Number.POSITIVE_INFINITY;
 }
 
+/** Fits the rows to the terminal. The result has no trailing newline. */
+export function tableText(rows: readonly Row[]): string {
+  return columns(rows, width(), 0).join('\n');
+}
+
+export function headings(...names: readonly string[]): Row {
+  return names.map((text) => ({ text, paint: palette().dim }));
+}
+
+/** Prints a command's result on one line, and returns its exit code. */
+export function printJson(document: object, isSuccess = true): number {
+  print(JSON.stringify(document));
+  return isSuccess ? 0 : 1;
+}
+
 export function print(text: string): void {
   write(`${text}\n`);
 }
@@ -41,4 +61,8 @@ export function printFile(text: string): void {
 
 export function printError(text: string): void {
   process.stderr.write(`${escapeControls(text)}\n`);
+}
+
+export function warn(text: string): void {
+  printError(`Warning: ${text}`);
 }

@@ -1,8 +1,9 @@
 /** Declares `picket simulate`. */
 import type { Command } from 'commander';
+import { type CliCommand, setExitCode } from '../shared/subcommand.ts';
 import type { SimulateOptions } from './command.ts';
 
-export function declareSimulate(program: Command, done: (code: number) => void): void {
+export function declareSimulate(program: CliCommand): void {
   program
     .command('simulate [file] [events...]')
     .description('simulate failures without affecting the cluster')
@@ -37,6 +38,6 @@ Examples:
     .action(async (file: string | undefined, events: readonly string[], _: unknown, command: Command) => {
       const { simulateCommand } = await import('./command.ts');
       const given = file === undefined ? events : [file, ...events];
-      done(await simulateCommand(given, command.optsWithGlobals<SimulateOptions>()));
+      setExitCode(await simulateCommand(given, command.optsWithGlobals<SimulateOptions>()));
     });
 }

@@ -4,7 +4,7 @@ import type { Advice } from '#src/conditions/advise.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { FailureOutcome } from '#src/sim/whatif/every-failure.ts';
-import { type Cell, columns, type OutputStyle, type Palette } from '#src/views/columns.ts';
+import { type Cell, columns, type OutputStyle, type Palette, type Row } from '#src/views/columns.ts';
 
 export interface AllFailuresResult {
   readonly cluster: string;
@@ -24,25 +24,22 @@ export function everyFailureText(result: AllFailuresResult, style: OutputStyle):
 }
 
 /** Only the last column can wrap, so it holds all text whose length depends on names. */
-function terminalRows({ failures }: AllFailuresResult, palette: Palette): readonly (readonly Cell[])[] {
+function terminalRows({ failures }: AllFailuresResult, palette: Palette): readonly Row[] {
   const head = ['UP', 'DOWN TEMPORARILY', 'STAY DOWN', 'FAILURE'].map((text) => ({
     text,
     paint: palette.dim,
   }));
-  const note = (cell: Cell): readonly Cell[] => [{ text: '' }, { text: '' }, { text: '' }, cell];
+
   const rows = failures.flatMap((failure) => {
     const { lost, todo } = failure;
     const steps = todo.flatMap((one) => one.steps);
+    const notes = [
+      ...(lost.length === 0 ? [] : [`down: ${firstOf(lost, MOST_NAMES)}`]),
+      ...remedies(failure),
+    ];
     return [
-      [
-        { text: upText(failure) },
-        { text: downText(failure) },
-        { text: String(lost.length || '-') },
-        failureCell(failure, palette),
-      ],
-      ...[...(lost.length === 0 ? [] : [`down: ${firstOf(lost, MOST_NAMES)}`]), ...remedies(failure)].map(
-        (text) => note({ text: `- ${text}`, steps }),
-      ),
+      [upText(failure), downText(failure), String(lost.length || '-'), failureCell(failure, palette)],
+      ...notes.map((text) => ['', '', '', { text: `- ${text}`, steps }]),
     ];
   });
   return [head, ...rows];

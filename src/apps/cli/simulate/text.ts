@@ -5,7 +5,7 @@ import { firstOf, times } from '#src/conditions/format.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { FORMS } from '#src/sim/whatif/event-forms.ts';
 import type { ServiceOutcome, Simulated, TimelineEntry } from '#src/sim/whatif/result.ts';
-import { type Cell, columns, type OutputStyle } from '#src/views/columns.ts';
+import { columns, type OutputStyle, type Row } from '#src/views/columns.ts';
 
 const INDENT = 2;
 /** The maximum number of names listed on one line. */
@@ -17,10 +17,10 @@ export function simulatedText(result: Simulated, style: OutputStyle): string {
   const { heading, careful } = style.palette;
   const { cluster, asToday, notes, todo } = result;
   const begin = `${cluster}, ${asToday ? 'current state' : 'after a fresh start of all nodes'}`;
-  const table = (rows: readonly (readonly Cell[])[]): readonly string[] => columns(rows, style.width, INDENT);
+  const table = (rows: readonly Row[]): readonly string[] => columns(rows, style.width, INDENT);
   return [
     heading(begin),
-    ...table(notes.map((text) => [{ text }])),
+    ...table(notes.map((text) => [text])),
     ...table(timelineRows(result.story, style)),
     '',
     heading('Outcome'),
@@ -32,7 +32,7 @@ export function simulatedText(result: Simulated, style: OutputStyle): string {
 
 /** Lists the syntax of each event, and the names from cluster.xml that events accept. */
 export function eventsText({ nodes, heartbeat, services }: ClusterConfig, style: OutputStyle): string {
-  const forms = FORMS.filter(({ also }) => also !== true).map(({ syntax: words }) => [{ text: words }]);
+  const forms = FORMS.filter(({ also }) => also !== true).map(({ syntax }) => [syntax]);
   const names = (all: readonly string[]): string => (all.length === 0 ? '-' : firstOf(all, 12));
   const devices = nodes.flatMap(({ fence }) =>
     fence.flatMap((method) => method.devices.map(({ name }) => name)),
@@ -42,7 +42,7 @@ export function eventsText({ nodes, heartbeat, services }: ClusterConfig, style:
     ['LINK', names(heartbeat.links)],
     ['SERVICE', names([...new Set(services.map(({ id, instanceOf }) => instanceOf ?? id))])],
     ['DEVICE', names([...new Set(devices)])],
-  ].map((row) => row.map((text = '') => ({ text })));
+  ];
   const { heading } = style.palette;
   return [
     heading('Events (append "at TIME" to delay an event)'),
@@ -60,10 +60,7 @@ interface Group {
 }
 
 /** Services that start on the same node at about the same time share one row. */
-function timelineRows(
-  timeline: readonly TimelineEntry[],
-  { palette }: OutputStyle,
-): readonly (readonly Cell[])[] {
+function timelineRows(timeline: readonly TimelineEntry[], { palette }: OutputStyle): readonly Row[] {
   const groups: Group[] = [];
   // If the services spread over many nodes, those nodes share one row too.
   const targets = new Set(timeline.flatMap(({ name, node }) => (name === 'service.started' ? [node] : [])));
@@ -88,8 +85,7 @@ function timelineRows(
     const { at, name, text, again = 0 } = first;
     const isAsked = name === 'event';
     const time = { text: secondsText(at), paint: palette.dim };
-    if (services.length > 1)
-      return [time, { text: togetherText(first, services, last, isSpread ? targets.size : 1) }];
+    if (services.length > 1) return [time, togetherText(first, services, last, isSpread ? targets.size : 1)];
     const more = again === 0 ? '' : ` (repeated ${times(again)})`;
     return [time, { text: `${text}${more}`, ...(isAsked && { paint: palette.careful }) }];
   });
@@ -110,7 +106,7 @@ function togetherText(
 }
 
 /** Services with the same outcome share one row, and so do all unaffected services. */
-function outcomeRows({ services, nodes }: Simulated, { palette }: OutputStyle): readonly (readonly Cell[])[] {
+function outcomeRows({ services, nodes }: Simulated, { palette }: OutputStyle): readonly Row[] {
   const alike = new Map<string, ServiceOutcome[]>();
   for (const service of services) {
     const { before, after, lost, twice, down, restarted, withNode, why } = service;
@@ -131,39 +127,18 @@ function outcomeRows({ services, nodes }: Simulated, { palette }: OutputStyle): 
   const touched = [...alike.values()].flat();
   const rows = [...alike.values()].map((group) => {
     const paint = group.some(({ lost, twice }) => lost || twice) ? palette.bad : palette.good;
-    return [
-      {
-        text: firstOf(
-          group.map(({ id }) => id),
-          MOST_NAMES,
-        ),
-        paint,
-      },
-      { text: outcomeText(group) },
-    ];
+    const ids = group.map(({ id }) => id);
+    return [{ text: firstOf(ids, MOST_NAMES), paint }, outcomeText(group)];
   });
   const others = services.filter((service) => !touched.includes(service) && service.after !== null);
-  const rest =
-    others.length === 0
-      ? []
-      : [
-          [
-            {
-              text:
-                touched.length === 0
-                  ? 'all services'
-                  : `${others.length} other${others.length === 1 ? '' : 's'}`,
-            },
-            { text: 'not affected' },
-          ],
-        ];
+  const unaffected =
+    touched.length === 0 ? 'all services' : `${others.length} other${others.length === 1 ? '' : 's'}`;
+  const rest = others.length === 0 ? [] : [[unaffected, 'not affected']];
   const away = nodes
     .filter(({ standing, on }) => standing !== 'member' || !on)
     .map(({ name, standing, on }) => [
       { text: name, paint: palette.careful },
-      {
-        text: `${standing === 'member' ? 'failure not detected yet' : standing}, ${on ? 'powered on' : 'powered off'}`,
-      },
+      `${standing === 'member' ? 'failure not detected yet' : standing}, ${on ? 'powered on' : 'powered off'}`,
     ]);
   return [...rows, ...rest, ...away];
 }

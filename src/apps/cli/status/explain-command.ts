@@ -3,19 +3,14 @@ import type { ControlClient } from '#src/api/client.ts';
 import type { Explanation } from '#src/api/types/shared-status.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { inState } from '#src/conditions/format.ts';
-import { type Cell, columns, type Palette } from '#src/views/columns.ts';
-import { palette, print, width } from '../shared/terminal.ts';
-
-export interface View {
-  readonly width: number;
-  readonly palette: Palette;
-}
+import { columns, type OutputStyle, type Palette, type Row } from '#src/views/columns.ts';
+import { headings, type OutputOptions, palette, print, width } from '../shared/terminal.ts';
 
 /** Rejects with ControlError if the service does not exist. */
 export async function explainCommand(
   client: Pick<ControlClient, 'explain'>,
   service: string,
-  { json }: { readonly json?: boolean },
+  { json }: OutputOptions,
 ): Promise<number> {
   const explanations = await client.explain(service);
   const view = { width: width(), palette: palette() };
@@ -25,7 +20,7 @@ export async function explainCommand(
 }
 
 /** Formats the explanation without a trailing newline. */
-export function explanationText(explanation: Explanation, view: View): string {
+function explanationText(explanation: Explanation, view: OutputStyle): string {
   const { service, state, owner, why, waits, rules, failover } = explanation;
   const where = `${inState(state)}${owner === null ? '' : ` on ${owner}`}`;
   const head = `${service} ${where}${why === '' || `is ${why}` === where ? '' : `: ${oneLine(why)}`}`;
@@ -39,12 +34,11 @@ export function explanationText(explanation: Explanation, view: View): string {
   ].join('\n');
 }
 
-function nodeRows({ nodes }: Explanation, { good, bad, dim }: Palette): readonly (readonly Cell[])[] {
-  const head = ['Node', 'Eligible', 'Reason'].map((text) => ({ text, paint: dim }));
-  const rows = nodes.map(({ node, eligible, owner, reasons }): readonly Cell[] => [
-    { text: owner ? `${node} (owner)` : node },
+function nodeRows({ nodes }: Explanation, { good, bad }: Palette): readonly Row[] {
+  const rows = nodes.map(({ node, eligible, owner, reasons }) => [
+    owner ? `${node} (owner)` : node,
     { text: eligible ? 'yes' : 'no', paint: eligible ? good : bad },
-    { text: reasons.join(eligible ? ', ' : '; ') },
+    reasons.join(eligible ? ', ' : '; '),
   ]);
-  return [head, ...rows];
+  return [headings('Node', 'Eligible', 'Reason'), ...rows];
 }

@@ -1,23 +1,17 @@
 /** `picket metrics`: prints Prometheus metrics for node_exporter's textfile collector. */
-import type { Command } from 'commander';
 import { ControlError } from '#src/api/client-error.ts';
 import { metricsText, up } from '#src/api/metrics/exposition.ts';
-import type { End } from '../shared/subcommand.ts';
+import type { CliCommand } from '../shared/subcommand.ts';
 import { print } from '../shared/terminal.ts';
 
-export function declareMetrics(program: Command, end: End): void {
+export function declareMetrics(program: CliCommand): void {
   program
     .command('metrics')
     .description("print Prometheus metrics for node_exporter's textfile collector")
-    .addHelpText(
-      'after',
-      '\nExample:\n  picket metrics > picket.tmp && mv picket.tmp /var/lib/prometheus/node-exporter/picket.prom',
-    )
-    .action(async (_options: unknown, command: Command) => {
-      await end(command, async (client) => {
-        print((await client.metrics().catch(withoutDaemon)).trimEnd());
-        return 0;
-      });
+    .example('metrics > picket.tmp && mv picket.tmp /var/lib/prometheus/node-exporter/picket.prom')
+    .run(async (client) => {
+      print((await client.metrics().catch(withoutDaemon)).trimEnd());
+      return 0;
     });
 }
 

@@ -3,13 +3,13 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { createClock } from '#src/host/clock.ts';
 import { whyText } from '#src/views/why.ts';
-import { palette, print, width } from '../shared/terminal.ts';
+import { type OutputOptions, palette, print, width } from '../shared/terminal.ts';
 
 /** Rejects with ControlError if no service or node has that name. */
 export async function whyCommand(
   client: Pick<ControlClient, 'why'>,
   name: string,
-  { json }: { readonly json?: boolean },
+  { json }: OutputOptions,
 ): Promise<number> {
   const answers = await client.why(name);
   const view = { width: width(), palette: palette() };

@@ -11,8 +11,10 @@ import type { Placement } from '#src/admin/storage/scope.ts';
 import { declareRestore } from '../backup/declare-restore.ts';
 import { declareSnapshot } from '../backup/declare-snapshot.ts';
 import { type GuestAddOptions, guestAttributes } from '../guest/add.ts';
+import type { ChangeOptions } from '../setup/change.ts';
 import { CliError } from '../shared/run.ts';
-import { type End, IF_NEEDED, subcommand } from '../shared/subcommand.ts';
+import { type CliCommand, end, IF_NEEDED, subcommand } from '../shared/subcommand.ts';
+import type { OutputOptions } from '../shared/terminal.ts';
 import { each, file, LINK, newName, planned, type Run, repeated, size, withPlacement } from './options.ts';
 import type { ResolveOptions } from './resolve-command.ts';
 import type { Session } from './run-plan.ts';
@@ -20,8 +22,8 @@ import type { Session } from './run-plan.ts';
 const NO_SSH_KEYS = "do not set up root's SSH keys for live migration";
 
 /** `guest`, `node` and `drbd` must already be declared. */
-export function declareStorage(program: Command, end: End): void {
-  const parent = (name: string): Command => program.commands.find((one) => one.name() === name) ?? program;
+export function declareStorage(program: CliCommand): void {
+  const parent = (name: string): CliCommand => program.commands.find((one) => one.name() === name) ?? program;
   async function inSession(
     command: Command,
     access: Access,
@@ -36,14 +38,11 @@ export function declareStorage(program: Command, end: End): void {
     const { runPlan } = await import('./run-plan.ts');
     await inSession(command, access, (session) => runPlan(session, planner, command.opts()), subject);
   };
-  declareDisk(
-    program
-      .command('disk')
-      .description('set up storage, and create, attach, grow, verify or remove disks')
-      .addHelpText('after', '\nExample:\n  picket disk list'),
-    run,
-    end,
-  );
+  const disk = program
+    .command('disk')
+    .description('set up storage, and create, attach, grow, verify or remove disks')
+    .example('disk list');
+  declareDisk(disk, run);
   declareGuest(parent('guest'), run);
   declareSnapshot(parent('guest'), run);
   declareRestore(parent('guest'), run);
@@ -52,8 +51,8 @@ export function declareStorage(program: Command, end: End): void {
     parent('node'),
     'rebuild <node>',
     'recreate and resync the DRBD volumes of a replaced server or disk',
-    'node rebuild node2 --device /dev/sdb',
   )
+    .example('node rebuild node2 --device /dev/sdb')
     .option(
       '--device <path>',
       'new, empty disk of the node (GROUP=PATH for each of several volume groups)',
@@ -87,12 +86,8 @@ export function declareStorage(program: Command, end: End): void {
       );
     });
 
-  planned(
-    parent('drbd'),
-    'resolve <resource>',
-    'compare the two sides of a split brain, and discard one',
-    'drbd resolve web0',
-  )
+  planned(parent('drbd'), 'resolve <resource>', 'compare the two sides of a split brain, and discard one')
+    .example('drbd resolve web0')
     .option('--discard <node>', 'node whose changes are discarded')
     .option('--no-snapshot', 'do not keep an LVM snapshot of the discarded copy')
     .action(async (name: string, options: ResolveOptions, command: Command) => {
@@ -104,11 +99,12 @@ export function declareStorage(program: Command, end: End): void {
     parent('drbd'),
     'set-link <link>',
     'move replication and migration to another link, while the guests keep running',
-    'drbd set-link eno2',
-  ).action(async (link: string, _options: unknown, command: Command) => {
-    const { planSetLink } = await import('#src/admin/storage/set-link.ts');
-    await run(command, (cluster) => planSetLink(cluster, link));
-  });
+  )
+    .example('drbd set-link eno2')
+    .action(async (link: string, _options: unknown, command: Command) => {
+      const { planSetLink } = await import('#src/admin/storage/set-link.ts');
+      await run(command, (cluster) => planSetLink(cluster, link));
+    });
 
   program
     .command('storage-helper', { hidden: true })
@@ -121,13 +117,9 @@ export function declareStorage(program: Command, end: End): void {
 
 type DiskOptions = Placement & { readonly size: number; readonly attach?: string };
 
-function declareDisk(disk: Command, run: Run, end: End): void {
-  planned(
-    disk,
-    'init',
-    'set up an empty disk of each node, or a shared directory, as storage for guests',
-    'disk init /dev/sdb',
-  )
+function declareDisk(disk: CliCommand, run: Run): void {
+  planned(disk, 'init', 'set up an empty disk of each node, or a shared directory, as storage for guests')
+    .example('disk init /dev/sdb')
     .argument(
       '[device...]',
       'empty disk or partition (NODE=PATH for a single node), or a directory that all nodes mount; omit it if the volume group exists',
@@ -166,19 +158,17 @@ function declareDisk(disk: Command, run: Run, end: End): void {
       await run(command, (cluster) => planDiskInit(cluster, devices, options));
     });
 
-  subcommand(disk, 'list', 'list the disks, their users and the free space', 'disk list').action(
-    async ({ json = false }: { readonly json?: boolean }, command: Command) => {
-      const [{ withCluster }, { listDisks }] = await Promise.all([
-        import('./connect.ts'),
-        import('./list-command.ts'),
-      ]);
-      await end(command, (client) =>
-        withCluster(client, 'list', async (current) => listDisks(await current(), json)),
-      );
-    },
-  );
+  subcommand(disk, 'list', 'list the disks, their users and the free space')
+    .example('disk list')
+    .run(async (client, { json = false }: OutputOptions) => {
+      const { withCluster } = await import('./connect.ts');
+      const { listDisks } = await import('./list-command.ts');
+      return withCluster(client, 'list', async (current) => listDisks(await current(), json));
+    });
 
-  withPlacement(planned(disk, 'create', 'create an empty replicated disk', 'disk create data0 --size 100G'))
+  withPlacement(
+    planned(disk, 'create', 'create an empty replicated disk').example('disk create data0 --size 100G'),
+  )
     .argument('<name>', 'name of the new disk', newName)
     .requiredOption('--size <size>', 'size of the disk, such as 20G', size)
     .option(...IF_NEEDED)
@@ -202,17 +192,15 @@ function declareDisk(disk: Command, run: Run, end: End): void {
       );
     });
 
-  planned(
-    disk,
-    'attach <disk> <guest>',
-    'attach an existing disk to a guest, even while it is running',
-    'disk attach data0 web0',
-  ).action(async (name: string, guest: string, _options: unknown, command: Command) => {
-    const { planDiskAttach } = await import('#src/admin/storage/disk-attach.ts');
-    await run(command, (cluster) => planDiskAttach(cluster, name, guest));
-  });
+  planned(disk, 'attach <disk> <guest>', 'attach an existing disk to a guest, even while it is running')
+    .example('disk attach data0 web0')
+    .action(async (name: string, guest: string, _options: unknown, command: Command) => {
+      const { planDiskAttach } = await import('#src/admin/storage/disk-attach.ts');
+      await run(command, (cluster) => planDiskAttach(cluster, name, guest));
+    });
 
-  planned(disk, 'grow <disk>', 'grow a disk, even while its guest is running', 'disk grow web0 +10G')
+  planned(disk, 'grow <disk>', 'grow a disk, even while its guest is running')
+    .example('disk grow web0 +10G')
     .argument(
       '<size>',
       'new size, such as 30G, or the amount to add, such as +10G',
@@ -223,17 +211,15 @@ function declareDisk(disk: Command, run: Run, end: End): void {
       await run(command, (cluster) => planDiskGrow(cluster, name, wanted));
     });
 
-  planned(
-    disk,
-    'verify [disk...]',
-    'compare the DRBD copies, and report blocks that differ',
-    'disk verify web0',
-  ).action(async (names: readonly string[], _options: unknown, command: Command) => {
-    const { planDiskVerify } = await import('#src/admin/storage/disk-verify.ts');
-    await run(command, (cluster) => planDiskVerify(cluster, names), 'read');
-  });
+  planned(disk, 'verify [disk...]', 'compare the DRBD copies, and report blocks that differ')
+    .example('disk verify web0')
+    .action(async (names: readonly string[], _options: unknown, command: Command) => {
+      const { planDiskVerify } = await import('#src/admin/storage/disk-verify.ts');
+      await run(command, (cluster) => planDiskVerify(cluster, names), 'read');
+    });
 
-  planned(disk, 'remove <disk>', 'delete an unused disk and its data', 'disk remove data0')
+  planned(disk, 'remove <disk>', 'delete an unused disk and its data')
+    .example('disk remove data0')
     .option(...IF_NEEDED)
     .action(async (name: string, _options: unknown, command: Command) => {
       const { planDiskRemove } = await import('#src/admin/storage/disk-remove.ts');
@@ -241,6 +227,8 @@ function declareDisk(disk: Command, run: Run, end: End): void {
     });
 }
 
+type CdromOptions = CdromRequest & { readonly eject?: boolean };
+type RemoveOptions = ChangeOptions & { readonly deleteDisk?: readonly string[] };
 type CreateOptions = Omit<GuestRequest, 'disk' | 'cdrom'> &
   GuestAddOptions & {
     readonly disk?: readonly number[];
@@ -273,13 +261,9 @@ function guestRequest(
   };
 }
 
-function declareGuest(guest: Command, run: Run): void {
-  const create = planned(
-    guest,
-    'create',
-    'create a guest with a replicated disk, and start it',
-    'guest create web0 --memory 4G --disk 20G --image debian.qcow2 --ssh-key ~/.ssh/id_ed25519.pub',
-  )
+function declareGuest(guest: CliCommand, run: Run): void {
+  const create = planned(guest, 'create', 'create a guest with a replicated disk, and start it')
+    .example('guest create web0 --memory 4G --disk 20G --image debian.qcow2 --ssh-key ~/.ssh/id_ed25519.pub')
     .argument('<name>', 'name of the new guest and its disk', newName)
     .argument('[extra...]', 'further options for virt-install, after --')
     .requiredOption('--memory <size>', 'memory of the guest, such as 4G', size)
@@ -348,47 +332,26 @@ function declareGuest(guest: Command, run: Run): void {
       await run(command, (cluster) => planGuestCreate(cluster, name, request), 'change-degraded');
     });
 
-  planned(
-    guest,
-    'cdrom <name>',
-    'insert or eject a CD, even while the guest is running',
-    'guest cdrom web0 rescue.iso',
-  )
+  planned(guest, 'cdrom <name>', 'insert or eject a CD, even while the guest is running')
+    .example('guest cdrom web0 rescue.iso')
     .argument('[file]', 'ISO image, which is copied to each node', file)
     .option('--eject', "eject the CD, and delete Picket's copies of its image")
     .option('--drive <target>', 'CD drive, such as sdb (default: the first empty one, or the only one)')
     .option('--force', 'change the CD even if the guest has locked the drive')
     .option('--no-image-check', 'accept an image that is not recognized or appears incomplete')
-    .action(
-      async (
-        name: string,
-        image: string | undefined,
-        options: CdromRequest & { readonly eject?: boolean },
-        command: Command,
-      ) => {
-        if ((image === undefined) !== (options.eject === true))
-          throw new CliError('specify either an ISO image or --eject', 2);
-        const { planGuestCdrom } = await import('#src/admin/storage/guest-cdrom.ts');
-        await run(command, (cluster) => planGuestCdrom(cluster, name, image, options));
-      },
-    );
+    .action(async (name: string, image: string | undefined, options: CdromOptions, command: Command) => {
+      if ((image === undefined) !== (options.eject === true))
+        throw new CliError('specify either an ISO image or --eject', 2);
+      const { planGuestCdrom } = await import('#src/admin/storage/guest-cdrom.ts');
+      await run(command, (cluster) => planGuestCdrom(cluster, name, image, options));
+    });
 
-  planned(
-    guest,
-    'remove <name>',
-    'shut down and undefine a guest, and keep its disks',
-    'guest remove web0 --delete-disk web0',
-  )
+  planned(guest, 'remove <name>', 'shut down and undefine a guest, and keep its disks')
+    .example('guest remove web0 --delete-disk web0')
     .option('--delete-disk <name>', 'also delete this disk of the guest; repeatable', repeated)
     .option(...IF_NEEDED)
-    .action(
-      async (
-        name: string,
-        { deleteDisk = [] }: { readonly deleteDisk?: readonly string[] },
-        command: Command,
-      ) => {
-        const { planGuestRemove } = await import('#src/admin/storage/guest-remove.ts');
-        await run(command, (cluster) => planGuestRemove(cluster, name, deleteDisk, command.opts()));
-      },
-    );
+    .action(async (name: string, options: RemoveOptions, command: Command) => {
+      const { planGuestRemove } = await import('#src/admin/storage/guest-remove.ts');
+      await run(command, (cluster) => planGuestRemove(cluster, name, options.deleteDisk ?? [], options));
+    });
 }

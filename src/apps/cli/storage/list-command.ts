@@ -5,8 +5,7 @@ import type { Cluster } from '#src/admin/storage/node.ts';
 import { type SnapshotRecord, snapshotWith } from '#src/admin/storage/snapshot-record.ts';
 import { sizeText } from '#src/admin/storage/values.ts';
 import { oneLine } from '#src/base/safe-text.ts';
-import { columns } from '#src/views/columns.ts';
-import { palette, print, printError, width } from '../shared/terminal.ts';
+import { headings, print, printError, printJson, tableText } from '../shared/terminal.ts';
 
 export async function listDisks(cluster: Cluster, json: boolean): Promise<number> {
   const inventory = await takeInventory(cluster);
@@ -30,7 +29,7 @@ export async function listDisks(cluster: Cluster, json: boolean): Promise<number
         snapshot: snapshotOf(inventory, disk),
       };
     });
-  if (json) print(JSON.stringify({ disks, pools }));
+  if (json) printJson({ disks, pools });
   else {
     const rows = disks.map(
       ({ name, bytes, pool, path, state, problem, guests, services, createdByPicket, snapshot }) => [
@@ -54,13 +53,8 @@ export async function listDisks(cluster: Cluster, json: boolean): Promise<number
       stateOf(record),
     ]);
     if (snapshots.length > 0) print(`\n${table(['Snapshot of', 'Time', 'Size', 'State'], snapshots)}`);
-    if (pools.length > 0)
-      print(
-        `\n${table(
-          ['Pool', 'Design', 'Free'],
-          pools.map(({ name, design, freeBytes }) => [name, design, sizeText(freeBytes)]),
-        )}`,
-      );
+    const free = pools.map(({ name, design, freeBytes }) => [name, design, sizeText(freeBytes)]);
+    if (pools.length > 0) print(`\n${table(['Pool', 'Design', 'Free'], free)}`);
   }
   for (const problem of inventory.unavailable?.values() ?? []) printError(oneLine(problem));
   return cluster.nodes.length === cluster.config.nodes.length && !inventory.unavailable?.size ? 0 : 1;
@@ -83,6 +77,5 @@ function snapshotOf(
 }
 
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const cells = rows.map((row) => row.map((text) => ({ text: oneLine(text) || '-' })));
-  return columns([head.map((text) => ({ text, paint: palette().dim })), ...cells], width(), 0).join('\n');
+  return tableText([headings(...head), ...rows.map((row) => row.map((text) => oneLine(text) || '-'))]);
 }

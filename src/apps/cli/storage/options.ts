@@ -4,7 +4,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import type { Access } from '#src/admin/storage/access.ts';
 import { parseName, parseSize } from '#src/admin/storage/values.ts';
 import { errorMessage } from '#src/base/ports.ts';
-import { subcommand } from '../shared/subcommand.ts';
+import { type CliCommand, subcommand } from '../shared/subcommand.ts';
 import type { Planner } from './run-plan.ts';
 
 /** `subject` replaces the first argument in the status. */
@@ -32,13 +32,11 @@ export const each =
   (text: string, earlier: readonly T[] = []): readonly T[] => [...earlier, parse(text)];
 export const LINK = 'heartbeat link that DRBD replicates over (default: the replication link)';
 
-export function planned(parent: Command, usage: string, summary: string, example: string): Command {
-  return subcommand(parent, usage, summary, example)
-    .option('--dry-run', 'show the plan, and change nothing')
-    .option('-y, --yes', 'do not ask for confirmation');
+export function planned(parent: CliCommand, usage: string, summary: string): CliCommand {
+  return subcommand(parent, usage, summary).confirmable('show the plan, and change nothing');
 }
 
-export function withPlacement(command: Command): Command {
+export function withPlacement(command: CliCommand): CliCommand {
   return command
     .option('--pool <name>', 'volume group or directory for the disk; see picket disk list')
     .option('--domain <name>', 'failover domain')

@@ -1,4 +1,6 @@
 /** The dialog of `picket drbd resolve`. */
+
+import type { Problem } from '#src/admin/setup/answers.ts';
 import { inspectSplitBrain } from '#src/admin/storage/split-brain.ts';
 import { sizeText } from '#src/admin/storage/values.ts';
 import { agrees, askFor, terminalAsker } from '#src/apps/cli/shared/ask.ts';
@@ -39,16 +41,11 @@ export async function resolveSplitBrain(
     );
   const asker = json || options.yes === true || options.discard !== undefined ? undefined : terminalAsker();
   const names = sides.map(({ node }) => node);
+  const either = names.join(' or ');
+  const readNode = (answer: string): string | Problem =>
+    names.includes(answer) ? answer : { problem: `enter ${either}, or press Ctrl-C to cancel` };
   const discard = asker
-    ? await askFor<string>(
-        asker,
-        `Node whose changes are to be DISCARDED (${names.join(' or ')})`,
-        undefined,
-        (answer) =>
-          names.includes(answer)
-            ? answer
-            : { problem: `enter ${names.join(' or ')}, or press Ctrl-C to cancel` },
-      )
+    ? await askFor(asker, `Node whose changes are to be DISCARDED (${either})`, undefined, readNode)
     : options.discard;
   if (discard === undefined) {
     const message = `To discard the changes of one node, run: picket drbd resolve ${name} --discard NODE`;

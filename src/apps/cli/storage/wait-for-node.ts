@@ -1,6 +1,6 @@
 /** The wait of `picket node rebuild --pending`. */
 import type { ControlClient } from '#src/api/client.ts';
-import { ControlError } from '#src/api/client-error.ts';
+import { isControlError } from '#src/api/client-error.ts';
 import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { createClock } from '#src/host/clock.ts';
@@ -28,7 +28,7 @@ export async function waitForNode(
 
   for (let shown: string | undefined; ; await pause(clock, POLL_MS)) {
     const found = await obstacle().catch((error: unknown) => {
-      if (error instanceof ControlError && ['no-daemon', 'gone'].includes(error.kind)) return 'picketd';
+      if (isControlError(error, 'no-daemon', 'gone')) return 'picketd';
       throw error;
     });
     if (found === undefined) return;

@@ -4,20 +4,16 @@ import { oneLine } from '#src/base/safe-text.ts';
 import { configDelta, type ServiceDelta } from '#src/config/delta.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { createFiles } from '#src/host/files.ts';
-import { print } from '../shared/terminal.ts';
+import { type OutputOptions, print, printJson } from '../shared/terminal.ts';
 import { readTestFile } from './file.ts';
 
 /** Returns exit code 0 even if there are changes. Attribute values are never shown, because they may be secrets. */
-export async function testDelta(
-  before: string,
-  after: string,
-  { json }: { readonly json?: boolean },
-): Promise<number> {
+export async function testDelta(before: string, after: string, { json }: OutputOptions): Promise<number> {
   const files = createFiles();
   const old = await readTestFile(files, before);
   const next = await readTestFile(files, after);
   const deltas = configDelta(old.services, next.services, agents);
-  if (json === true) print(JSON.stringify({ ok: true, services: deltas.map(asJson) }));
+  if (json === true) printJson({ ok: true, services: deltas.map(asJson) });
   else for (const line of deltaLines(deltas)) print(oneLine(line));
   return 0;
 }

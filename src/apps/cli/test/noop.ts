@@ -3,7 +3,7 @@ import { oneLine } from '#src/base/safe-text.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder, stopOrder } from '#src/config/resources/order.ts';
 import { createFiles } from '#src/host/files.ts';
-import { print } from '../shared/terminal.ts';
+import { type OutputOptions, print, printJson } from '../shared/terminal.ts';
 import { findService, readTestFile } from './file.ts';
 
 export type TestOperation = 'start' | 'stop' | 'status';
@@ -13,12 +13,12 @@ export async function testNoop(
   op: TestOperation,
   path: string,
   wanted: string,
-  { json }: { readonly json?: boolean },
+  { json }: OutputOptions,
 ): Promise<number> {
   const file = await readTestFile(createFiles(), path);
   const service = findService(file, wanted, path);
   const resources = operationsOf(op, service);
-  if (json === true) print(JSON.stringify({ ok: true, service: service.id, op, resources }));
+  if (json === true) printJson({ ok: true, service: service.id, op, resources });
   else for (const resource of resources) print(oneLine(`[${op}] ${resource}`));
   return 0;
 }

@@ -4,11 +4,11 @@
  */
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
-import { ControlError } from '#src/api/client-error.ts';
+import { ControlError, isControlError } from '#src/api/client-error.ts';
 import { errorMessage, type Files, type Log } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { findNode, isSameHost } from '#src/config/node-names.ts';
+import { isSameHost, isSameNode } from '#src/config/node-names.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { redactingAgents } from '#src/config/secrets/redacting-agents.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
@@ -20,7 +20,7 @@ import { createResourceRunner } from '#src/resources/node/resource-runner.ts';
 import { monitorResource, startTree, stopTree } from '#src/resources/node/tree-runner.ts';
 import { readHostname } from '../shared/hostname.ts';
 import { CliError } from '../shared/run.ts';
-import { print, printError } from '../shared/terminal.ts';
+import { print, printError, printJson } from '../shared/terminal.ts';
 import { activeConfigFile, findService, readTestFile } from './file.ts';
 import type { TestOperation } from './noop.ts';
 
@@ -74,7 +74,7 @@ async function refuseIfManaged(
   op: 'start' | 'stop',
 ): Promise<void> {
   const status = await client.status().catch((error: unknown) => {
-    if (error instanceof ControlError && error.kind === 'no-daemon') return undefined;
+    if (isControlError(error, 'no-daemon')) return undefined;
     const reason = errorMessage(error);
     throw new CliError(`nothing was done because picketd may be managing ${id}: ${reason}`);
   });
@@ -105,6 +105,10 @@ export type Probe = Awaited<ReturnType<typeof monitorResource>> & { readonly res
 
 export function isRunning({ status }: Probe): boolean {
   return status === 'running' || status === 'degraded';
+}
+
+export function probeText({ resource, status, reason }: Probe): string {
+  return `${resource}: ${status.replace('-', ' ')}${reason && ` (${reason})`}`;
 }
 
 interface Bench {
@@ -160,33 +164,24 @@ export function createBench(options: {
       const work = { service: service.id, mark: 'test', cancel, started: () => {} };
       const result = await (op === 'start' ? startTree : stopTree)(deps, service, work);
       const steps = events.filter((event) => event.type === 'resource' && event.phase !== 'begin');
-      if (json)
-        print(
-          JSON.stringify({
-            ...result,
-            ...(!result.ok && { stopNeeded: true }),
-            service: service.id,
-            op,
-            steps,
-          }),
-        );
-      else if (result.ok) print(`${service.id}: ${op === 'start' ? 'started' : 'stopped'}`);
-      else {
+      const document = { ...result, ...(!result.ok && { stopNeeded: true }), service: service.id, op, steps };
+      if (json) return printJson(document, result.ok);
+      if (!result.ok) {
         const reason = cancel.aborted ? 'was interrupted' : `failed: ${result.reason}`;
         throw new CliError(
           `${op} of ${service.id} ${reason}; ${op === 'start' ? 'the resources that were started are still running' : 'the service may still be running'}`,
         );
       }
-      return result.ok ? 0 : 1;
+      print(`${service.id}: ${op === 'start' ? 'started' : 'stopped'}`);
+      return 0;
     },
     probe: (service) => probe(service, new AbortController().signal, () => {}),
     status: async (service) => {
-      const probes = await probe(service, interruptible(), ({ resource, status, reason }) => {
-        if (!json)
-          print(oneLine(`[status] ${resource}: ${status.replace('-', ' ')}${reason && ` (${reason})`}`));
+      const probes = await probe(service, interruptible(), (result) => {
+        if (!json) print(oneLine(`[status] ${probeText(result)}`));
       });
       const ok = probes.every(isRunning);
-      if (json) print(JSON.stringify({ ok, service: service.id, op: 'status', resources: probes }));
+      if (json) printJson({ ok, service: service.id, op: 'status', resources: probes });
       return ok ? 0 : 1;
     },
   };
@@ -202,11 +197,8 @@ function interruptible(): AbortSignal {
 /** The node name in the file that matches the host name, with or without its domain. */
 export async function thisNode(files: Files, nodes: readonly string[]): Promise<string> {
   const host = await readHostname(files);
-  const named = findNode(
-    nodes.map((name) => ({ name })),
-    host,
-  );
-  return named?.name ?? nodes.find((name) => isSameHost(name, host)) ?? host;
+  const named = nodes.find((name) => name === host) ?? nodes.find((name) => isSameNode(name, host));
+  return named ?? nodes.find((name) => isSameHost(name, host)) ?? host;
 }
 
 export const warnings: Log = {

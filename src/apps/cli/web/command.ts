@@ -1,6 +1,6 @@
 /** `picket web`: prints a link to this node's web page, and starts picket-web if it is not running. */
 import { askForLink, type Link, type LinkRequest, webPlaces } from '#src/api/web-links.ts';
-import { type Millis, pause } from '#src/base/ports.ts';
+import { type Millis, pause, readText } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { dayAndTime } from '#src/conditions/times.ts';
 import { createClock } from '#src/host/clock.ts';
@@ -10,7 +10,7 @@ import { commandFile } from '#src/host/installation.ts';
 import { readHostname } from '../shared/hostname.ts';
 import { CliError } from '../shared/run.ts';
 import { socketPath } from '../shared/socket-path.ts';
-import { print, printError } from '../shared/terminal.ts';
+import { print, printError, printJson } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 import { listCommand, revokeCommand } from './manage.ts';
 
@@ -63,7 +63,7 @@ export async function webCommand(options: WebOptions): Promise<number> {
       'picket-web is already running. Add --listen and its related options to OPTIONS in /etc/default/picket-web, then run: systemctl restart picket-web',
     );
   const link = running ?? (await start(picketd, socket, options, wanted));
-  if (json) print(JSON.stringify({ ok: true, ...link, right, who: wanted.who }));
+  if (json) printJson({ ok: true, ...link, right, who: wanted.who });
   else printLink(link, wanted, await readHostname(createFiles()));
   return 0;
 }
@@ -121,12 +121,7 @@ async function start(
     if (ended || clock.now() > deadline) break;
     await pause(clock, POLL_MS);
   }
-  const logText = Buffer.from((await files.read(log)) ?? []).toString('utf8');
-  const why =
-    logText
-      .trimEnd()
-      .split('\n')
-      .at(-1)
-      ?.replace(/^picket-web: /, '') ?? '';
+  const lastLine = (await readText(files, log))?.trimEnd().split('\n').at(-1) ?? '';
+  const why = lastLine.replace(/^picket-web: /, '');
   throw new CliError(`picket-web failed to start: ${why === '' ? `see ${log}` : why}`);
 }

@@ -1,8 +1,9 @@
 /** Declares `picket web`. */
 import { type Command, Option } from 'commander';
+import { type CliCommand, setExitCode } from '../shared/subcommand.ts';
 import type { WebOptions } from './command.ts';
 
-export function declareWeb(program: Command, done: (code: number) => void): void {
+export function declareWeb(program: CliCommand): void {
   program
     .command('web')
     .description('issue, list or revoke links to the web page')
@@ -25,12 +26,9 @@ export function declareWeb(program: Command, done: (code: number) => void): void
     .option('--certificate <file>', 'TLS certificate for --listen, in PEM format')
     .option('--key <file>', 'private key of that certificate, in PEM format')
     .option('--json', 'print JSON')
-    .addHelpText(
-      'after',
-      '\nExamples:\n  picket web\n  picket web --name alice --read-only --hours 720\n  picket web --revoke alice',
-    )
+    .example('web', 'web --name alice --read-only --hours 720', 'web --revoke alice')
     .action(async (_options: unknown, command: Command) => {
       const { webCommand } = await import('./command.ts');
-      done(await webCommand(command.optsWithGlobals<WebOptions>()));
+      setExitCode(await webCommand(command.optsWithGlobals<WebOptions>()));
     });
 }

@@ -7,9 +7,8 @@ import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { dayAndTime } from '#src/conditions/times.ts';
 import { createClock } from '#src/host/clock.ts';
-import { columns } from '#src/views/columns.ts';
 import { CliError } from '../shared/run.ts';
-import { print, printError, width } from '../shared/terminal.ts';
+import { print, printError, printJson, tableText } from '../shared/terminal.ts';
 
 function asValue(error: unknown): ControlError {
   if (!(error instanceof ControlError)) throw error;
@@ -34,15 +33,8 @@ export async function listCommand(picketd: string, json: boolean): Promise<numbe
     local ? 'this node' : 'all nodes',
   ]);
   const table = [['ID', 'NAME', 'ROLE', 'EXPIRES', 'ISSUED BY', 'VALID ON'], ...rows];
-  if (json) print(JSON.stringify({ ok: !(shared instanceof ControlError), links }));
-  else if (links.length > 0)
-    print(
-      columns(
-        table.map((row) => row.map((text) => ({ text }))),
-        width(),
-        0,
-      ).join('\n'),
-    );
+  if (json) printJson({ ok: !(shared instanceof ControlError), links });
+  else if (links.length > 0) print(tableText(table));
   else if (!(shared instanceof ControlError)) print('There are no valid links.');
   if (known !== undefined && known.quorum !== 'present')
     printError(`${known.node} has no quorum, so this list may be outdated.`);

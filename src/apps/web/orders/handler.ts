@@ -3,7 +3,7 @@
  * and its result is shown, even if the browser that issued it has disconnected.
  */
 import type { ControlClient } from '#src/api/client.ts';
-import { ProblemError, problem } from '#src/api/problem.ts';
+import { ProblemError, problem, refuse } from '#src/api/problem.ts';
 import type { ServiceCommand } from '#src/api/types/commands.ts';
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import { inDependencyOrder } from '#src/apps/cli/selection/dependencies.ts';
@@ -121,7 +121,7 @@ export function createCommandHandler(
         configured(),
       );
       if (services !== undefined && steps.some(({ order }) => order.kind !== 'service'))
-        throw new ProblemError(problem(400, 'only service commands can be run for a selection'));
+        refuse(400, 'only service commands can be run for a selection');
       const question = await ask(steps, status);
       // The cost of `use-data` contains an age, which changes while the operator reads it.
       const plan = steps[0]?.order.kind === 'use-data' ? '' : question?.text;
@@ -129,13 +129,9 @@ export function createCommandHandler(
       if (question !== undefined && (!answer || (digest ?? current) !== current))
         return { ...question, digest: current };
       if (question !== undefined && question.name !== '' && answer?.trim() !== question.name)
-        throw new ProblemError(
-          problem(409, `nothing was done: the name you typed does not match ${question.name}`),
-        );
+        refuse(409, `nothing was done: the name you typed does not match ${question.name}`);
       if (jobs.filter(({ ended }) => ended === undefined).length >= MAX_RUNNING)
-        throw new ProblemError(
-          problem(503, `${MAX_RUNNING} commands are in progress: wait for one to finish`),
-        );
+        refuse(503, `${MAX_RUNNING} commands are in progress: wait for one to finish`);
       const line =
         steps.length === 1
           ? commandLine({ command: lines.flat() })
@@ -149,7 +145,7 @@ export function createCommandHandler(
     },
     cancel(id) {
       const job = jobs.find((one) => one.id === id);
-      if (job === undefined) throw new ProblemError(problem(404, 'no such command is in progress'));
+      if (job === undefined) refuse(404, 'no such command is in progress');
       job.queue.length = 0;
       changed();
     },
@@ -175,7 +171,7 @@ async function readStep(
 ): Promise<Step> {
   const order = readOrder(command);
   const line = commandLine({ command });
-  if (order === undefined) throw new ProblemError(problem(400, `${line}: run this command in a terminal`));
+  if (order === undefined) refuse(400, `${line}: run this command in a terminal`);
   if (order.kind === 'rebalance') return { line, order: { ...order, plan: await client.plans.rebalance() } };
   if (order.kind !== 'move') return { line, order };
   try {
