@@ -1,6 +1,5 @@
 /** Fake host inventories for `picket init`. */
-import type { HostInventory } from '#src/admin/setup/inventory.ts';
-import { parseWatchdogs } from '#src/admin/setup/watchdog-inventory.ts';
+import { type HostInventory, parseWatchdogs } from '#src/admin/setup/inventory.ts';
 import type { Interface } from '#src/base/ports.ts';
 
 /** `eth0 10.0.0.1/24`. */

@@ -6,7 +6,7 @@
 import { canonicalIp, unusableIp } from '#src/base/address.ts';
 import { suggestion } from '#src/base/suggest.ts';
 import { isSameNode } from '#src/config/node-names.ts';
-import { type Findings, hinted } from './findings.ts';
+import { type Findings, hinted, unknownNode } from './findings.ts';
 import type { HaCf } from './ha-cf.ts';
 
 /** Value of the option `--address`: NODE=IP or NODE/LINK=IP. */
@@ -50,14 +50,9 @@ export function assignAddresses(
     else addresses.get(found.node)?.set(found.link, found.ip);
   }
   for (const link of links) {
-    complete(haCf, link, named.get(link) ?? [], addresses, findings);
-    reportMissing(
-      haCf,
-      link,
-      { several: links.length > 1, named: named.get(link) ?? [] },
-      addresses,
-      findings,
-    );
+    const ips = named.get(link) ?? [];
+    complete(haCf, link, ips, addresses, findings);
+    reportMissing(haCf, link, { several: links.length > 1, named: ips }, addresses, findings);
   }
   return { links, addresses };
 }
@@ -69,7 +64,7 @@ function place(
   named: ReadonlyMap<string, readonly string[]>,
 ): { readonly node: string; readonly link: string; readonly ip: string } | { readonly problem: string } {
   const node = nodes.find((each) => each.toLowerCase() === name.toLowerCase());
-  if (node === undefined) return { problem: hinted(`unknown node "${name}"`, suggestion(name, nodes)) };
+  if (node === undefined) return { problem: unknownNode(name, nodes) };
   const ip = canonicalIp(text);
   const why = ip === undefined ? 'it is not an IP address' : unusableIp(ip);
   if (ip === undefined || why !== undefined)

@@ -2,8 +2,8 @@
  * Converts Heartbeat's STONITH devices to `<fencedevices>` and each node's `<fence>`. A device that cannot confirm that
  * a node is off is never imported as fencing.
  */
-import { didYouMean, suggestion } from '#src/base/suggest.ts';
-import { type Findings, hinted, type Place } from './findings.ts';
+import { didYouMean } from '#src/base/suggest.ts';
+import { type Findings, type Place, unknownNode } from './findings.ts';
 import type { HaCf } from './ha-cf.ts';
 import type { Directive, SourceText } from './ha-cf-lines.ts';
 import { readGroups } from './ha-cf-lines.ts';
@@ -68,13 +68,10 @@ export function convertFencing(haCf: HaCf, options: FencingOptions, findings: Fi
     methods: new Map(haCf.nodes.map(({ value }) => [value, []])),
     operator: false,
   };
-  for (const { node } of options.outlets) {
-    if (haCf.hasAllNodes && findNode(haCf, node) === undefined) {
-      const names = haCf.nodes.map(({ value }) => value);
-      const message = hinted(`unknown node "${node}"`, suggestion(node, names));
-      findings.problem({ file: '--outlet', line: undefined }, message);
-    }
-  }
+  const known = haCf.nodes.map(({ value }) => value);
+  for (const { node } of options.outlets)
+    if (haCf.hasAllNodes && findNode(haCf, node) === undefined)
+      findings.problem({ file: '--outlet', line: undefined }, unknownNode(node, known));
   const before = findings.problems.length;
   for (const directive of haCf.stonith) convertLine(directive, draft);
   const bare = haCf.nodes.filter(({ value }) => draft.methods.get(value)?.length === 0);
@@ -238,13 +235,10 @@ function convertSwitch(
   const outlets = options.outlets.filter(
     (outlet) => outlet.device === undefined || outlet.device === address,
   );
-  const own = haCf.nodes.flatMap(({ value }) =>
-    hosts === undefined || hosts.includes(value) ? [value] : [],
-  );
-  const found = own.map((node) => {
-    return { node, outlet: outlets.find((each) => each.node.toLowerCase() === node.toLowerCase()) };
-  });
-  const missing = found.filter(({ outlet }) => outlet === undefined).map(({ node }) => node);
+  const own = haCf.nodes.map(({ value }) => value).filter((node) => hosts?.includes(node) ?? true);
+  const plugOf = (node: string): string | undefined =>
+    outlets.find((each) => each.node.toLowerCase() === node.toLowerCase())?.plug;
+  const missing = own.filter((node) => plugOf(node) === undefined);
   if (plugin.outlets === 'numbers' && missing.length > 0) {
     const wanted = missing.map((node) => `--outlet ${node}=NUMBER`).join(' ');
     const message = `${device.agent} identifies the outlets of ${address} only by number; add ${wanted}`;
@@ -258,7 +252,7 @@ function convertSwitch(
       `the outlets of ${address} are assumed to be named after the nodes (${missing.join(', ')}); if they are not, use --outlet NODE=NAME`,
     );
   const name = addDevice(draft, plugin, device, undefined, place);
-  for (const { node, outlet } of found) addMethod(draft, node, plugin, name, outlet?.plug ?? node);
+  for (const node of own) addMethod(draft, node, plugin, name, plugOf(node) ?? node);
 }
 
 /** Adds a device and returns its name. An identical device is reused. */

@@ -1,4 +1,5 @@
 /** Import findings for the administrator: the assumptions made, and the problems that need a decision. */
+import { suggestion } from '#src/base/suggest.ts';
 
 /** A line in one of Heartbeat's files, or the whole file if there is no line number. */
 export interface Place {
@@ -59,4 +60,8 @@ export function formatRemark({ file, line, message }: Remark): string {
 /** Appends the hint, if any: `unknown node "gama" (did you mean "gamma"?)`. */
 export function hinted(message: string, hint: string | undefined): string {
   return hint === undefined ? message : `${message} (${hint})`;
+}
+
+export function unknownNode(name: string, nodes: readonly string[]): string {
+  return hinted(`unknown node "${name}"`, suggestion(name, nodes));
 }

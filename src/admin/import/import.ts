@@ -7,9 +7,8 @@ import { type ConvertedFencing, convertFencing, type FencingOptions, type Secret
 import { createFindings, type Findings, longTimeoutNote, type Remark } from './findings.ts';
 import { type HaCf, readHaCf, TIMES } from './ha-cf.ts';
 import { readDirectives, type SourceText } from './ha-cf-lines.ts';
-import { withOwnReading } from './own-reading.ts';
 import { convertServices } from './services.ts';
-import { writeXml, type XmlText } from './xml-text.ts';
+import { withOwnReading, writeXml, type XmlText } from './xml-text.ts';
 
 export interface HeartbeatSetup {
   readonly haCf: SourceText;

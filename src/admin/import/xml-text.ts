@@ -1,4 +1,5 @@
 /** Writes XML for manual editing: one element per line, indented by depth. */
+import { escaped } from '#src/base/xml/attributes.ts';
 
 export interface XmlText {
   readonly name: string;
@@ -19,24 +20,14 @@ export function elementLines(element: XmlText): readonly string[] {
 
 function write({ name, attributes = {}, children = [] }: XmlText, indent: string): string {
   const written = Object.entries(attributes).flatMap(([key, value]) =>
-    value === undefined ? [] : [` ${key}="${escapeAttribute(value)}"`],
+    value === undefined ? [] : [` ${key}="${escaped(value).replaceAll('>', '&gt;')}"`],
   );
   const opening = `${indent}<${name}${written.join('')}`;
   if (children.length === 0) return `${opening}/>\n`;
   return `${opening}>\n${children.map((child) => write(child, `${indent}  `)).join('')}${indent}</${name}>\n`;
 }
 
-/** Also escapes tabs and line breaks, which would otherwise be read back as spaces (XML 1.0, section 3.3.3). */
-function escapeAttribute(value: string): string {
-  return value.replace(/[&<>"\t\n\r]/g, (character) => ENTITIES[character] ?? character);
+/** Without `read_as`, a later `priority` or `depend` in a generated `<rm>` would cause a warning about its meaning in rgmanager. */
+export function withOwnReading(rm: XmlText): XmlText {
+  return { ...rm, attributes: { read_as: 'picket', ...rm.attributes } };
 }
-
-const ENTITIES: Readonly<Record<string, string>> = {
-  '&': '&amp;',
-  '<': '&lt;',
-  '>': '&gt;',
-  '"': '&quot;',
-  '\t': '&#9;',
-  '\n': '&#10;',
-  '\r': '&#13;',
-};

@@ -4,10 +4,10 @@ import type { AgentRegistry } from '#src/config/agent.ts';
 import { createCleaner } from '#src/config/secrets/cleaner.ts';
 import { secretAttributes } from '#src/config/secrets/secrets.ts';
 import { hardwareFile } from './hardware.ts';
-import { type Gap, type HostPart, PART_LIMIT, type ReportFile, type Span } from './host-part.ts';
+import { type Found, type Gap, type HostPart, PART_LIMIT, type ReportFile, type Span } from './host-part.ts';
 import { knownSecrets, type Places } from './known-secrets.ts';
 import { readJournal, runTools } from './run-tools.ts';
-import { storedFiles } from './stored.ts';
+import { gap, storedFiles } from './stored.ts';
 import { JOURNALS, TOOLS } from './tools.ts';
 
 export interface GatherDeps {
@@ -36,7 +36,11 @@ export async function gather(deps: GatherDeps, span: Span): Promise<HostPart> {
   const clean = createCleaner(await knownSecrets(files, places, agents), secretAttributes(agents));
   const found: ReportFile[] = [];
   const gaps: Gap[] = [];
-  const add = (part: { readonly files: readonly ReportFile[]; readonly gaps: readonly Gap[] }): void => {
+  const cleaned = (file: ReportFile, head = ''): ReportFile => ({
+    ...file,
+    text: head + clean.text(file.text),
+  });
+  const add = (part: Found): void => {
     found.push(...part.files);
     gaps.push(...part.gaps.map(({ what, why }) => ({ what, why: clean.text(why) })));
   };
@@ -47,29 +51,23 @@ export async function gather(deps: GatherDeps, span: Span): Promise<HostPart> {
   const hung = new Set<string>();
   const bmc = deps.bmc();
   for (const tool of TOOLS) {
-    const { file, gaps: missing } = await runTools(ports, tool, hung);
+    const part = await runTools(ports, tool, hung);
     const head = tool === TOOLS[0] ? `${deps.about}\n` : '';
-    add({
-      files: file === undefined ? [] : [{ ...file, text: head + clean.text(file.text) }],
-      gaps: missing,
-    });
+    add({ ...part, files: part.files.map((file) => cleaned(file, head)) });
   }
   for (const part of await storedFiles(files, places, span, clean)) add(part);
   for (const journal of JOURNALS) {
-    const { file, gaps: missing } = await readJournal(ports, span, journal);
-    add({ files: file === undefined ? [] : [{ ...file, text: clean.text(file.text) }], gaps: missing });
+    const part = await readJournal(ports, span, journal);
+    add({ ...part, files: part.files.map((file) => cleaned(file)) });
   }
   const hardware = await hardwareFile(ports, files, places.sys, hung);
   const small = [...hardware.files, await bmc].flatMap((file) => file ?? []);
-  found.unshift(...small.map((file) => ({ ...file, text: clean.text(file.text) })));
+  found.unshift(...small.map((file) => cleaned(file)));
   add({ files: [], gaps: hardware.gaps });
   return { node, version, at: clock.wall(), ...bounded(found, gaps) };
 }
 
-async function statusFiles(
-  { status }: GatherDeps,
-  clean: ReturnType<typeof createCleaner>,
-): Promise<{ readonly files: readonly ReportFile[]; readonly gaps: readonly Gap[] }> {
+async function statusFiles({ status }: GatherDeps, clean: ReturnType<typeof createCleaner>): Promise<Found> {
   try {
     const { document, text } = await status();
     const json = `${JSON.stringify(clean.document(document), null, 2)}\n`;
@@ -81,15 +79,12 @@ async function statusFiles(
       gaps: [],
     };
   } catch (error) {
-    return {
-      files: [],
-      gaps: [{ what: 'picket status', why: errorMessage(error) }],
-    };
+    return gap('picket status', errorMessage(error));
   }
 }
 
 /** Drops files once the total exceeds the size limit. The logs come last, so they are dropped first. */
-function bounded(found: readonly ReportFile[], gaps: readonly Gap[]): Pick<HostPart, 'files' | 'gaps'> {
+function bounded(found: readonly ReportFile[], gaps: readonly Gap[]): Found {
   let size = 0;
   const files = found.filter(({ text }) => {
     size += text.length;

@@ -1,9 +1,8 @@
 /** Lists the models and firmware of this host. It never reads serial numbers, UUIDs, asset tags or MAC addresses. */
 import { type Files, readText } from '#src/base/ports.ts';
 import { columns } from '#src/views/columns.ts';
-import type { Gap } from './host-part.ts';
+import type { Found, Gap } from './host-part.ts';
 import { runTools, type ToolPorts } from './run-tools.ts';
-import type { Found } from './stored.ts';
 import type { ToolFile } from './tools.ts';
 
 export const HARDWARE_FILE = 'hardware.txt';
@@ -30,7 +29,7 @@ export async function hardwareFile(
   async function outputOf(...command: ToolFile['commands'][number]): Promise<string | undefined> {
     const output = await runTools(ports, { name: '', what: '', commands: [command] }, hung);
     gaps.push(...output.gaps);
-    return output.file?.text;
+    return output.files[0]?.text;
   }
 
   async function adapter(name: string, uevent: string): Promise<string> {

@@ -24,13 +24,16 @@ export interface Gap {
   readonly why: string;
 }
 
-export interface HostPart {
+export interface Found {
+  readonly files: readonly ReportFile[];
+  readonly gaps: readonly Gap[];
+}
+
+export interface HostPart extends Found {
   readonly node: string;
   readonly version: string;
   /** When the part was collected (wall-clock ms). */
   readonly at: Millis;
-  readonly files: readonly ReportFile[];
-  readonly gaps: readonly Gap[];
 }
 
 /** Maximum total length of the files in a part, in characters. */

@@ -1,6 +1,6 @@
 /** Runs the programs of tools.ts sequentially, and records their output or the reason why they failed. */
 import type { Clock, CommandOutcome, Commands, Millis } from '#src/base/ports.ts';
-import type { Gap, ReportFile, Span } from './host-part.ts';
+import type { Found, Gap, Span } from './host-part.ts';
 import type { Journal, ToolFile } from './tools.ts';
 
 export interface ToolPorts {
@@ -11,11 +11,6 @@ export interface ToolPorts {
   readonly end: Millis;
 }
 
-export interface ToolOutput {
-  readonly file: ReportFile | undefined;
-  readonly gaps: readonly Gap[];
-}
-
 const TOOL_MS: Millis = 15_000;
 const JOURNAL_MS: Millis = 30_000;
 /** A journal is truncated to its newest lines, within both of these limits. */
@@ -24,7 +19,7 @@ const JOURNAL_CHARACTERS = 4 * 1024 * 1024;
 const NO_TIME = 'the time limit for the report was reached';
 
 /** Programs in `hung` have timed out before. They are skipped, because another timeout would delay all the rest. */
-export async function runTools(ports: ToolPorts, tool: ToolFile, hung: Set<string>): Promise<ToolOutput> {
+export async function runTools(ports: ToolPorts, tool: ToolFile, hung: Set<string>): Promise<Found> {
   const texts: string[] = [];
   const gaps: Gap[] = [];
   for (const [program, ...args] of tool.commands) {
@@ -47,7 +42,7 @@ export async function runTools(ports: ToolPorts, tool: ToolFile, hung: Set<strin
     if (printed.length > 0) texts.push(`# ${command}\n${printed.join('\n')}\n`);
   }
   const { name, what } = tool;
-  return { file: texts.length === 0 ? undefined : { name, what, text: texts.join('\n') }, gaps };
+  return { files: texts.length === 0 ? [] : [{ name, what, text: texts.join('\n') }], gaps };
 }
 
 function whyFailed(outcome: CommandOutcome, timeout: Millis): string | undefined {
@@ -67,14 +62,10 @@ function whyFailed(outcome: CommandOutcome, timeout: Millis): string | undefined
   }
 }
 
-export async function readJournal(
-  ports: ToolPorts,
-  { from, to }: Span,
-  journal: Journal,
-): Promise<ToolOutput> {
+export async function readJournal(ports: ToolPorts, { from, to }: Span, journal: Journal): Promise<Found> {
   const { name, what, matches } = journal;
   const left = Math.min(JOURNAL_MS, ports.end - ports.clock.now());
-  if (left <= 0) return { file: undefined, gaps: [{ what: name, why: NO_TIME }] };
+  if (left <= 0) return { files: [], gaps: [{ what: name, why: NO_TIME }] };
   const args = ['--no-pager', '--output=short-iso-precise', `--lines=${JOURNAL_LINES}`];
   args.push(`--since=@${Math.floor(from / 1000)}`, `--until=@${Math.ceil(to / 1000)}`, ...matches);
   const { lines, dropped, how, warning } = await newestLines(
@@ -91,7 +82,7 @@ export async function readJournal(
       what: name,
       why: `truncated to the newest ${lines.length} lines; specify a shorter period to get all of them`,
     });
-  return { file: lines.length === 0 ? undefined : { name, what, text: `${lines.join('\n')}\n` }, gaps };
+  return { files: lines.length === 0 ? [] : [{ name, what, text: `${lines.join('\n')}\n` }], gaps };
 }
 
 interface Lines {

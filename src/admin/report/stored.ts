@@ -2,13 +2,8 @@
 import { parseJson } from '#src/base/json.ts';
 import { type Files, HostError, readText } from '#src/base/ports.ts';
 import type { Cleaner } from '#src/config/secrets/cleaner.ts';
-import { type Gap, type ReportFile, type Span, safeName } from './host-part.ts';
+import { type Found, type ReportFile, type Span, safeName } from './host-part.ts';
 import type { Places } from './known-secrets.ts';
-
-export interface Found {
-  readonly files: readonly ReportFile[];
-  readonly gaps: readonly Gap[];
-}
 
 type Reader = Pick<Files, 'read' | 'list'>;
 
@@ -38,7 +33,7 @@ export async function storedFiles(
   ]);
 }
 
-function gap(what: string, why: string): Found {
+export function gap(what: string, why: string): Found {
   return { files: [], gaps: [{ what, why }] };
 }
 
@@ -138,30 +133,14 @@ async function readConfig(files: Reader, { config, state }: Places, clean: Clean
     | undefined;
   const activeName = `${String(newest?.version)}-${String(newest?.digest).slice(0, 32)}.xml`;
   const found: ReportFile[] = [];
-  for (const name of versions) {
-    const text = await readText(files, `${directory}/${name}`);
-    if (text === undefined) continue;
-    const isActive = name === activeName;
-    if (isActive)
-      found.push({
-        name: 'cluster.xml',
-        what: 'the active version, without passwords',
-        text: clean.xml(text),
-      });
-    else
-      found.push({
-        name: `cluster-xml/${name}`,
-        what: 'another version, without passwords',
-        text: clean.xml(text),
-      });
+  async function add(path: string, name: string, what: string): Promise<void> {
+    const text = await readText(files, path);
+    if (text !== undefined) found.push({ name, what: `${what}, without passwords`, text: clean.xml(text) });
   }
-  const own = await readText(files, config);
-  if (own !== undefined)
-    found.push({
-      name: 'cluster-xml/file-on-this-node.xml',
-      what: `${config} as it is now, without passwords`,
-      text: clean.xml(own),
-    });
+  for (const name of versions)
+    if (name === activeName) await add(`${directory}/${name}`, 'cluster.xml', 'the active version');
+    else await add(`${directory}/${name}`, `cluster-xml/${name}`, 'another version');
+  await add(config, 'cluster-xml/file-on-this-node.xml', `${config} as it is now`);
   if (Array.isArray(history) && history.length > 0)
     found.push({
       name: 'cluster-xml/history.txt',

@@ -2,8 +2,7 @@
 import { HostError, type Millis, type Shell } from '#src/base/ports.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { canReadTimer } from '#src/fencing/agents/device-list.ts';
-import { PATH_LINE } from './inventory.ts';
-import type { HostWatchdogs } from './watchdog-inventory.ts';
+import { type HostWatchdogs, PATH_LINE } from './inventory.ts';
 
 export const DRIVER = 'ipmi_devintf';
 export const LOAD_FILE = '/etc/modules-load.d/picket-ipmi.conf';

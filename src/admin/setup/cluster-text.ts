@@ -1,6 +1,5 @@
 /** Generates the first cluster.xml from the administrator's answers. */
-import { withOwnReading } from '#src/admin/import/own-reading.ts';
-import { writeXml, type XmlText } from '#src/admin/import/xml-text.ts';
+import { withOwnReading, writeXml, type XmlText } from '#src/admin/import/xml-text.ts';
 import { fenceDeviceElements, fenceMethods, hasFencing, type NodeFencing } from './node-fencing.ts';
 import { deriveQuorum, staysPair } from './quorum-settings.ts';
 
@@ -39,17 +38,14 @@ const REMARK = `<!--
 /** The generated text contains only those secrets that an agent cannot read from a script. */
 export function clusterText(answers: ClusterAnswers): string {
   const { name, links, nodes, ping, witness, watchdog, bmcWatchdog = false } = answers;
-  const one = (element: string, attributes: XmlText['attributes']): XmlText => ({
-    name: element,
-    ...(attributes && { attributes }),
-  });
   const heartbeat = {
     name: 'heartbeat',
     children: [
-      ...links.map((link) =>
-        one('link', { name: link, ...(link === answers.replicationLink && { role: 'replication' }) }),
-      ),
-      ...(ping === undefined ? [] : [one('ping', { address: ping })]),
+      ...links.map((link) => ({
+        name: 'link',
+        attributes: { name: link, role: link === answers.replicationLink ? 'replication' : undefined },
+      })),
+      ...(ping === undefined ? [] : [{ name: 'ping', attributes: { address: ping } }]),
     ],
   };
   const devices = fenceDeviceElements(nodes);
@@ -59,17 +55,19 @@ export function clusterText(answers: ClusterAnswers): string {
   const hasVote = (index: number): boolean => index < 2 || witness === undefined || !staysPair(shape, false);
   const children: readonly XmlText[] = [
     heartbeat,
-    ...(witness === undefined ? [] : [one('witness', { address: witness })]),
-    ...(bmcWatchdog ? [one('bmc_timer', {})] : []),
-    ...(watchdog ? [one('watchdog', {})] : []),
-    ...(quorum.policy === undefined ? [] : [one('cman', { no_quorum_policy: quorum.policy })]),
+    ...(witness === undefined ? [] : [{ name: 'witness', attributes: { address: witness } }]),
+    ...(bmcWatchdog ? [{ name: 'bmc_timer' }] : []),
+    ...(watchdog ? [{ name: 'watchdog' }] : []),
+    ...(quorum.policy === undefined
+      ? []
+      : [{ name: 'cman', attributes: { no_quorum_policy: quorum.policy } }]),
     {
       name: 'clusternodes',
       children: nodes.map((node, index) => clusterNode(node, index + 1, links, hasVote(index))),
     },
     ...(devices.length === 0 ? [] : [{ name: 'fencedevices', children: devices }]),
-    ...(nodes.every(hasFencing) ? [] : [one('fence_daemon', { allow_none: 'yes' })]),
-    ...(answers.alertMail === undefined ? [] : [one('alert', { mail: answers.alertMail })]),
+    ...(nodes.every(hasFencing) ? [] : [{ name: 'fence_daemon', attributes: { allow_none: 'yes' } }]),
+    ...(answers.alertMail === undefined ? [] : [{ name: 'alert', attributes: { mail: answers.alertMail } }]),
     withOwnReading({ name: 'rm' }),
   ];
   const text = writeXml({ name: 'cluster', attributes: { name, config_version: '1' }, children });

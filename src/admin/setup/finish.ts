@@ -1,5 +1,4 @@
 /** Executes a plan on all hosts: copies and checks the files, tests the fence devices, starts Picket, and waits for it. */
-
 import type { FencePath } from '#src/api/types/commands.ts';
 import { HostError, type Millis } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
@@ -107,10 +106,8 @@ async function testFrom(host: SetupHost, node: string, picket: string): Promise<
   ];
   try {
     const args = commandLine({ command: ['fence', node, '--test', '--json'] });
-    const { stdout } = (await host.shell?.run(`${PATH_LINE}${program} ${args} 2>/dev/null`, TEST_WITHIN)) ?? {
-      stdout: '',
-    };
-    const answer = JSON.parse(stdout) as {
+    const reply = await host.shell?.run(`${PATH_LINE}${program} ${args} 2>/dev/null`, TEST_WITHIN);
+    const answer = JSON.parse(reply?.stdout ?? '') as {
       readonly paths?: readonly FencePath[];
       readonly message?: string;
       readonly error?: string;

@@ -1,11 +1,10 @@
 /** Inspects a host before the cluster exists, with one shell script that runs locally or over SSH. */
-
 import { canonicalIp } from '#src/base/address.ts';
 import { LIST_ADDRESSES, parseInterfaces } from '#src/base/interfaces.ts';
 import type { Interface, Millis, Shell } from '#src/base/ports.ts';
+import { USUAL_PATH } from '#src/base/usual-path.ts';
 import { LOCAL_BMCS } from '#src/fencing/drivers/select.ts';
 import { LIST_ROUTES, type LinkUses, parseLinkUses } from '#src/preflight/link-use.ts';
-import { type HostWatchdogs, parseWatchdogs, WATCHDOG_PARTS } from './watchdog-inventory.ts';
 
 export interface HostInventory {
   /** The output of `uname -n`, which the node name must match. */
@@ -33,9 +32,25 @@ export interface HostInventory {
 export const CONFIG_DIRECTORY = '/etc/picket';
 
 /** Sets the standard PATH for root, which may be incomplete over SSH. */
-export const PATH_LINE =
-  'export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n';
+export const PATH_LINE = `export LC_ALL=C PATH=${USUAL_PATH}\n`;
 const BMC_PROBES = LOCAL_BMCS.map(({ address }) => address);
+
+export interface HostWatchdogs {
+  /** Whether the host has an IPMI device, or its firmware lists a BMC whose drivers are not loaded. */
+  readonly hasBmc: boolean;
+  /** Whether the BMC timer is running with an action. */
+  readonly isBmcTimerInUse: boolean;
+}
+
+/** SMBIOS describes the interface to the BMC in a structure of type 38. */
+const HAS_BMC = [...BMC_PROBES.map(({ condition }) => condition), '[ -d /sys/firmware/dmi/entries/38-0 ]'];
+
+/** Uses the `part` function of the inventory script. */
+const WATCHDOG_PARTS = `if ${HAS_BMC.join(' || ')}; then
+  part local-bmc echo yes
+  part bmc-timer ipmitool mc watchdog get
+fi`;
+
 /** Each part has its own timeout, so that a hung libvirt affects only one part of the output. */
 const SCRIPT = `${PATH_LINE}part() { echo "== $1"; shift; timeout 10 "$@" 2>/dev/null; echo; }
 part name uname -n
@@ -92,5 +107,15 @@ export function parseHostInventory(text: string): HostInventory {
     picket:
       fields('program').length === 0 ? 'missing' : fields('unit')[0] === 'active' ? 'running' : 'installed',
     files: lines('files'),
+  };
+}
+
+/** `lines` returns the nonempty lines of a part. */
+export function parseWatchdogs(lines: (part: string) => readonly string[]): HostWatchdogs {
+  const timer = lines('bmc-timer').join('\n');
+  return {
+    hasBmc: lines('local-bmc').length > 0,
+    isBmcTimerInUse:
+      /^Watchdog Timer Is:\s*Started/m.test(timer) && !/^Watchdog Timer Actions?:\s*No action/m.test(timer),
   };
 }

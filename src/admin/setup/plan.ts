@@ -1,5 +1,4 @@
 /** Plans the files for each host, based on an existing configuration or on a new one. */
-
 import { agents } from '#src/agents/registry.ts';
 import { CliError } from '#src/base/cli-error.ts';
 import type { Random, Shell } from '#src/base/ports.ts';
@@ -55,12 +54,10 @@ export async function existingClusterPlan(
     );
   const wanted = supportingFiles(config);
   const files = [...(await fetchFiles(shell, wanted))];
-  for (const path of wanted) {
-    if (files.some((one) => one.path === path)) continue;
+  for (const path of wanted)
     for (const { shell: other } of hosts)
       if (other !== undefined && !files.some((one) => one.path === path))
         files.push(...(await fetchFiles(other, [path])));
-  }
   // A new key is safe only if no host has one. Otherwise it could lock out a node.
   const isKeyless = !files.some(({ path }) => path === config.heartbeat.auth);
   if (isKeyless && hosts.every((host) => host.shell !== undefined))

@@ -61,28 +61,14 @@ export function serviceLines(
   nodes?: readonly string[],
 ): readonly string[] {
   const { drbd, fileSystem, address, unit } = parts;
-  const part = (element: string, attributes: XmlText['attributes']): XmlText => ({
-    name: element,
-    ...(attributes && { attributes }),
-  });
-  const children = [
-    drbd === undefined ? undefined : part('drbd', { name: drbd, resource: drbd }),
-    fileSystem === undefined
-      ? undefined
-      : part('fs', {
-          name,
-          device: fileSystem.device,
-          mountpoint: fileSystem.mountpoint,
-          fstype: fileSystem.type,
-          // Otherwise a forgotten shell in that directory would prevent the service from moving.
-          force_unmount: 'yes',
-        }),
-    address === undefined ? undefined : part('ip', { address }),
-    unit === undefined ? undefined : part('systemd', { name: unit }),
-  ];
-  return elementLines({
-    name: 'service',
-    attributes: { name, domain, nodes: nodes?.join(' ') },
-    children: children.filter((child) => child !== undefined),
-  });
+  const children: XmlText[] = [];
+  if (drbd !== undefined) children.push({ name: 'drbd', attributes: { name: drbd, resource: drbd } });
+  if (fileSystem !== undefined) {
+    const { device, mountpoint, type: fstype } = fileSystem;
+    // Without force_unmount, a forgotten shell in that directory would prevent the service from moving.
+    children.push({ name: 'fs', attributes: { name, device, mountpoint, fstype, force_unmount: 'yes' } });
+  }
+  if (address !== undefined) children.push({ name: 'ip', attributes: { address } });
+  if (unit !== undefined) children.push({ name: 'systemd', attributes: { name: unit } });
+  return elementLines({ name: 'service', attributes: { name, domain, nodes: nodes?.join(' ') }, children });
 }

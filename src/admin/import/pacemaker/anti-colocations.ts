@@ -14,7 +14,8 @@ export interface Avoidance {
   readonly apart: readonly (readonly [Service, Service])[];
 }
 
-interface Edge {
+/** A relation between the services of its two primitives. */
+export interface Edge {
   readonly kind: Relation['kind'];
   readonly from: Service;
   readonly to: Service;

@@ -1,8 +1,8 @@
 /** Converts the relations between different services to `depend`, `keep_together` and `keep_apart`. */
 import { listed } from '#src/conditions/format.ts';
 import type { Difference } from '../findings.ts';
-import { type Avoidance, convertAntiColocations } from './anti-colocations.ts';
-import type { Element, Report } from './document.ts';
+import { type Avoidance, convertAntiColocations, type Edge } from './anti-colocations.ts';
+import type { Report } from './document.ts';
 import { connect, reachable, sortAfter } from './graph.ts';
 import { isEmpty, resourcesOf, type Service } from './grouping.ts';
 import { migratesLive } from './guests.ts';
@@ -18,13 +18,6 @@ export interface Links extends Avoidance {
   readonly colocated: readonly Service[];
   /** The IDs of the primitives that stop with it, including its own. */
   readonly affected: readonly string[];
-}
-
-interface Edge {
-  readonly kind: Relation['kind'];
-  readonly from: Service;
-  readonly to: Service;
-  readonly source: Element;
 }
 
 interface Dependency extends Edge {

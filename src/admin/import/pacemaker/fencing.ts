@@ -91,23 +91,21 @@ export function convertFencing(
       ),
     );
 
-  const bmcs = options.bmcs.flatMap(({ node, address, user, password }): readonly Device[] => {
+  const bmcs: Device[] = [];
+  for (const { node, address, user, password } of options.bmcs) {
     const name = findNode(nodes, node)?.name;
     if (name === undefined) findings.problem({ file: '--bmc', line: undefined }, `unknown node "${node}"`);
-    return name === undefined
-      ? []
-      : [
-          {
-            id: `bmc-${name}`,
-            agent: 'fence_ipmi',
-            attributes: { ip: address, username: user },
-            password,
-            targets: new Map([[name, []]]),
-            staysOff: false,
-            unfences: false,
-          },
-        ];
-  });
+    else
+      bmcs.push({
+        id: `bmc-${name}`,
+        agent: 'fence_ipmi',
+        attributes: { ip: address, username: user },
+        password,
+        targets: new Map([[name, []]]),
+        staysOff: false,
+        unfences: false,
+      });
+  }
   const heuristics = stonith.filter(isHeuristic).map(({ id }) => id);
   const levels = new Map(
     nodes.map((node) => {

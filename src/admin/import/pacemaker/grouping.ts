@@ -51,12 +51,7 @@ export function formServices(
   const placeOf = colocationsOf(relations);
   const stopped = findStopped(cluster, members, relations, placeOf);
   const before = predecessorsOf(relations);
-  const orders = Map.groupBy(
-    relations.filter(({ kind }) => kind === 'after'),
-    ({ target }) => target,
-  );
-  const after = (one: Primitive): readonly Primitive[] =>
-    orders.get(one)?.map(({ subject }) => subject) ?? [];
+  const after = subjectsOf(relations, ({ kind }) => kind === 'after');
 
   /** The user through which all other users reach the storage, if the two can form one service. */
   function soleUser(storage: Member): Primitive | undefined {
@@ -95,6 +90,15 @@ export function formServices(
         'its members become separate services. As in Pacemaker, a failure restarts the member and its dependents, and a member that cannot start can move the whole group, which restarts the guests that depend on it. Commands take the name of a member instead of the group',
       );
   return services;
+}
+
+/** Returns a function that lists the subjects of the matching relations with a target. */
+function subjectsOf(
+  relations: readonly Relation[],
+  matches: (relation: Relation) => boolean,
+): (target: Primitive) => readonly Primitive[] {
+  const byTarget = Map.groupBy(relations.filter(matches), ({ target }) => target);
+  return (target) => byTarget.get(target)?.map(({ subject }) => subject) ?? [];
 }
 
 function canContain(user: Member, storage: Member): boolean {
@@ -137,13 +141,10 @@ function findStopped(
   relations: readonly Relation[],
   placeOf: (primitive: Primitive) => Primitive,
 ): ReadonlySet<Primitive> {
-  const dependents = (test: (relation: Relation) => boolean) => {
-    const byTarget = Map.groupBy(relations.filter(test), ({ target }) => target);
-    return (target: Primitive) => byTarget.get(target)?.map(({ subject }) => subject) ?? [];
-  };
   const all = [...members.values()];
   const where = (test: (member: Member) => boolean) => all.filter(test).map(({ primitive }) => primitive);
-  const colocated = dependents(
+  const colocated = subjectsOf(
+    relations,
     ({ kind, subject, target }) =>
       kind === 'with' ||
       (kind === 'after' && !runsEverywhere(subject) && placeOf(subject) === placeOf(target)),
@@ -162,7 +163,7 @@ function findStopped(
   const homeless = new Set(where(({ primitive }) => banned.every((set) => set.has(primitive))));
   const stopped = reachable(
     [...where(isDisabled), ...homeless],
-    dependents(({ kind }) => kind === 'with' || kind === 'after'),
+    subjectsOf(relations, ({ kind }) => kind === 'with' || kind === 'after'),
   );
   for (const member of all) {
     const { primitive, leaf } = member;

@@ -2,8 +2,7 @@
 import { createFindings, type Findings } from '../findings.ts';
 import type { SourceText } from '../ha-cf-lines.ts';
 import type { ImportResult } from '../import.ts';
-import { withOwnReading } from '../own-reading.ts';
-import { writeXml } from '../xml-text.ts';
+import { withOwnReading, writeXml } from '../xml-text.ts';
 import { readCluster } from './cluster.ts';
 import { NO_COROSYNC, readCorosync } from './corosync.ts';
 import { createReport, parseCib, type Report } from './document.ts';

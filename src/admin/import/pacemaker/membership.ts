@@ -1,10 +1,9 @@
 /** Converts the nodes, links and quorum device, from corosync.conf and the command line. */
 import { canonicalIp } from '#src/base/address.ts';
-import { suggestion } from '#src/base/suggest.ts';
 import { DEFAULT_DEADTIME } from '#src/config/defaults.ts';
 import { findNode, isSameHost } from '#src/config/node-names.ts';
 import type { GivenAddress } from '../addresses.ts';
-import { type Findings, hinted, longTimeoutNote } from '../findings.ts';
+import { type Findings, longTimeoutNote, unknownNode } from '../findings.ts';
 import type { XmlText } from '../xml-text.ts';
 import type { Cluster } from './cluster.ts';
 import type { Corosync } from './corosync.ts';
@@ -55,20 +54,11 @@ export function convertMembership(
         ),
       ),
   );
+  const names = cluster.nodes.map(({ name }) => name);
   for (const { node, link = DEFAULT_LINK, ip } of options.addresses) {
     const found = findNode(cluster.nodes, node);
     const place = { file: '--address', line: undefined };
-    if (found === undefined)
-      findings.problem(
-        place,
-        hinted(
-          `unknown node "${node}"`,
-          suggestion(
-            node,
-            cluster.nodes.map(({ name }) => name),
-          ),
-        ),
-      );
+    if (found === undefined) findings.problem(place, unknownNode(node, names));
     else if (canonicalIp(ip) === undefined) findings.problem(place, `${ip} is not an IP address`);
     else addresses[cluster.nodes.indexOf(found)]?.set(link, ip);
   }

@@ -7,14 +7,12 @@ const LONGEST = 56;
 export function createNames<Key>(): (key: Key, preferred: string) => string {
   const names = new Map<Key, string>();
   const taken = new Set<string>();
-  return (key, preferred) => {
-    const known = names.get(key);
-    if (known !== undefined) return known;
-    const base = preferred.replaceAll(/[^\w.-]|^[.-]/g, '_').slice(0, LONGEST);
-    let name = base;
-    for (let count = 2; taken.has(name.toLowerCase()); count++) name = `${base}-${count}`;
-    names.set(key, name);
-    taken.add(name.toLowerCase());
-    return name;
-  };
+  return (key, preferred) =>
+    names.getOrInsertComputed(key, () => {
+      const base = preferred.replaceAll(/[^\w.-]|^[.-]/g, '_').slice(0, LONGEST);
+      let name = base;
+      for (let count = 2; taken.has(name.toLowerCase()); count++) name = `${base}-${count}`;
+      taken.add(name.toLowerCase());
+      return name;
+    });
 }

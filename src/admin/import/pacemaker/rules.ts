@@ -92,10 +92,7 @@ export function pairsOf(
       );
     for (const pair of childrenOf(set, 'nvpair')) {
       const { name = '', value = '#default' } = pair.attributes;
-      const same = pairs.get(rename(name)) ?? [];
-      if (value === '#default') continue;
-      same.push(pair);
-      pairs.set(rename(name), same);
+      if (value !== '#default') pairs.getOrInsert(rename(name), []).push(pair);
     }
   }
   return new TrackedPairs(pairs);
