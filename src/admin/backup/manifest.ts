@@ -2,8 +2,8 @@
  * manifest.json describes one backup of one guest. Every later release must read it, so only add optional fields, which
  * earlier releases ignore. Add a format only if earlier releases must refuse the backup.
  */
-import { hash } from 'node:crypto';
 import * as v from 'valibot';
+import { checksum } from '#src/base/checksum.ts';
 import { errorMessage, HostError } from '#src/base/ports.ts';
 import { oneLine, shortened } from '#src/base/safe-text.ts';
 import { fail } from '../storage/node.ts';
@@ -27,63 +27,14 @@ const ROLES = ['definition', 'nvram', 'tpm'] as const;
 export type Consistency = (typeof CONSISTENCIES)[number];
 export type FileRole = (typeof ROLES)[number];
 
-export interface StoredFile {
-  /** A name without a directory. */
-  readonly name: string;
-  readonly size: number;
-  readonly sha256: string;
-}
-
-export interface StateFile extends StoredFile {
-  readonly role: FileRole;
-}
-
-export interface StoredDisk extends StoredFile {
-  /** The `dev` of the disk's `<target>` in the definition, such as `vda`. */
-  readonly target: string;
-  readonly format: 'qcow2' | 'raw';
-  /** The size that the guest sees. `size` and `sha256` describe the file. */
-  readonly virtualSize: number;
-  /** The modification time of an image that can become a backing file. */
-  readonly modified?: string;
-}
-
-export interface ParentReference {
-  /** The original name of its directory. */
-  readonly name: string;
-  /** Its `tracking.id`. */
-  readonly id: string;
-}
-
-export interface ServiceSettings {
-  readonly domain?: string;
-  /** As in `picket guest add`: the attributes of the `<vm>` and its service, without `name` and `domain`. */
-  readonly attributes: Readonly<Record<string, string>>;
-}
-
+export type Manifest = Readonly<v.InferOutput<typeof schema>>;
 /** The part of the manifest that the command provides. The store adds the rest. */
-export interface Description {
-  readonly cluster: string;
-  /** Absent if the command or the coordinator had version 0.2.0. */
-  readonly clusterId?: string;
-  readonly uuid: string;
-  /** The point in time, as from `Date.toISOString`. */
-  readonly time: string;
-  readonly consistency: Consistency;
-  readonly service: ServiceSettings;
-  /** Present if QEMU has recorded the changes since this backup, so that it can be a parent. `sequence` counts such backups. */
-  readonly tracking?: { readonly id: string; readonly sequence: number };
-}
-
-export interface Manifest extends Description {
-  readonly format: typeof FORMAT | typeof INCREMENTAL_FORMAT;
-  readonly parent?: ParentReference;
-  readonly guest: string;
-  readonly files: readonly StateFile[];
-  readonly disks: readonly StoredDisk[];
-  /** cluster.xml without its secrets. It is not in `files`, because version 0.2.0 refuses unknown roles. */
-  readonly config?: StoredFile;
-}
+export type Description = Omit<Manifest, 'format' | 'parent' | 'guest' | 'files' | 'disks' | 'config'>;
+export type ParentReference = NonNullable<Manifest['parent']>;
+export type ServiceSettings = Manifest['service'];
+export type StateFile = Manifest['files'][number];
+export type StoredDisk = Manifest['disks'][number];
+export type StoredFile = Pick<StateFile, 'name' | 'size' | 'sha256'>;
 
 /** Such a name is neither a path nor an option, and `sha256sum` does not escape it. */
 const PLAIN_NAME = /^\w[\w.-]{0,127}$/;
@@ -92,7 +43,7 @@ const matching = (pattern: RegExp, rule: string) => v.message(v.pipe(v.string(),
 const oneOf = <const T extends string>(values: readonly T[]) =>
   v.picklist(values, `must be one of ${values.join(', ')}`);
 const object = <E extends v.ObjectEntries>(entries: E) => v.object(entries, 'must be an object');
-const list = <S extends v.GenericSchema>(item: S) => v.array(item, 'must be an array');
+const list = <S extends v.GenericSchema>(item: S) => v.pipe(v.array(item, 'must be an array'), v.readonly());
 const bytes = (least: number, most: number) =>
   v.message(
     v.pipe(v.number(), v.integer(), v.minValue(least), v.maxValue(most)),
@@ -103,18 +54,23 @@ const label = matching(/^\P{Cc}{1,256}$/u, 'must be a name of 1 to 256 printable
 const fileName = matching(PLAIN_NAME, 'must be a file name without a directory');
 const sha256 = matching(/^[\da-f]{64}$/, 'must be 64 hexadecimal digits in lowercase');
 
-const schema: v.GenericSchema<unknown, Manifest> = object({
+const schema = object({
   format: v.picklist([FORMAT, INCREMENTAL_FORMAT], `must be ${FORMAT} or ${INCREMENTAL_FORMAT}`),
+  /** The original name of the parent's directory, and its `tracking.id`. */
   parent: v.exactOptional(object({ name: fileName, id: label })),
+  /** Present if QEMU has recorded the changes since this backup, so that it can be a parent. `sequence` counts such backups. */
   tracking: v.exactOptional(object({ id: label, sequence: bytes(0, Number.MAX_SAFE_INTEGER) })),
   cluster: label,
+  /** Absent if the command or the coordinator had version 0.2.0. */
   clusterId: v.exactOptional(label),
   guest: v.pipe(label, v.excludes('/', 'must not contain a slash')),
   uuid: matching(/^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i, 'must be a UUID'),
+  /** The point in time, as from `Date.toISOString`. */
   time: v.message(v.pipe(v.string(), v.check(isTime)), 'must be a time such as 2026-01-31T02:00:00.000Z'),
   consistency: oneOf(CONSISTENCIES),
   service: object({
     domain: v.exactOptional(matching(/^\P{Cc}*$/u, 'must be the name of a failover domain')),
+    /** As in `picket guest add`: the attributes of the `<vm>` and its service, without `name` and `domain`. */
     attributes: v.pipe(
       // Valibot's record would also accept an array.
       v.custom<Record<string, string>>((value) => !Array.isArray(value), 'must be an object'),
@@ -126,15 +82,19 @@ const schema: v.GenericSchema<unknown, Manifest> = object({
     ),
   }),
   files: list(object({ role: oneOf(ROLES), name: fileName, size: bytes(0, LARGEST_STATE_FILE), sha256 })),
+  /** cluster.xml without its secrets. It is not in `files`, because version 0.2.0 refuses unknown roles. */
   config: v.exactOptional(object({ name: fileName, size: bytes(0, LARGEST_STATE_FILE), sha256 })),
   disks: list(
     object({
+      /** The `dev` of the disk's `<target>` in the definition. */
       target: matching(/^[a-z]\w{1,31}$/, 'must be a device name such as vda'),
       format: oneOf(['qcow2', 'raw']),
+      /** The size that the guest sees. `size` and `sha256` describe the file. */
       virtualSize: bytes(1, Number.MAX_SAFE_INTEGER),
       name: fileName,
       size: bytes(1, Number.MAX_SAFE_INTEGER),
       sha256,
+      /** The modification time of an image that can become a backing file. */
       modified: v.exactOptional(label),
     }),
   ),
@@ -148,19 +108,15 @@ export function failDamaged(subject: string, problem: string): never {
   throw new HostError(DAMAGED, `${subject} is damaged: ${problem}. ${USE_ANOTHER}`);
 }
 
-export function sha256Of(data: Uint8Array): string {
-  return hash('sha256', data);
-}
-
 /** Throws unless a store can use the name. */
 export function stateFile(role: FileRole, name: string, data: Uint8Array): StateFile {
   if (!PLAIN_NAME.test(name) || isReserved(name))
     fail(`cannot store a file named ${quoted(name)} in a backup. Remove or rename that file`);
-  return { role, name, size: data.length, sha256: sha256Of(data) };
+  return { role, name, size: data.length, sha256: checksum(data) };
 }
 
 export function configFile(data: Uint8Array): StoredFile {
-  return { name: CONFIG_FILE, size: data.length, sha256: sha256Of(data) };
+  return { name: CONFIG_FILE, size: data.length, sha256: checksum(data) };
 }
 
 /** Returns the files other than disks. */
@@ -179,7 +135,7 @@ function isReserved(text: string): boolean {
 export function closingFiles(manifest: Manifest): ReadonlyMap<string, Buffer> {
   const checked = validate(manifest, (problem) => fail(`cannot write the backup's manifest: ${problem}`));
   const text = Buffer.from(`${JSON.stringify(checked, undefined, 2)}\n`);
-  const listed = [...smallFiles(checked), ...checked.disks, { name: MANIFEST_FILE, sha256: sha256Of(text) }];
+  const listed = [...smallFiles(checked), ...checked.disks, { name: MANIFEST_FILE, sha256: checksum(text) }];
   const checksums = Buffer.from(listed.map((file) => `${file.sha256}  ${file.name}\n`).join(''));
   return new Map([
     [CHECKSUM_FILE, checksums],

@@ -5,7 +5,7 @@ import { markerOf, REPLY, readMarker, recordedPools, recordOf } from './designs/
 import { directoryOf } from './designs/files.ts';
 import { takeInventory } from './inventory.ts';
 import { type Cluster, fail, fileSystemAt, type Node } from './node.ts';
-import { onEach, type Plan, type Step, settled, success } from './plan.ts';
+import { applicable, nodesWhere, onEach, type Plan, type Step, settled, success } from './plan.ts';
 import { disableUnits } from './prepare-hosts.ts';
 import { requireSharedDirectory } from './shared-directory.ts';
 import { planSshTrust } from './ssh-trust.ts';
@@ -89,22 +89,17 @@ export async function planDirectoryInit(
   );
   return {
     steps,
-    warnings: [
-      ...(request.lockCheck === false
-        ? ['Without locks, only fencing prevents a second copy of a guest.']
-        : []),
-      ...(types.includes('nfs')
-        ? [
-            'With NFSv3, a guest can stay down until its failed host has booted. Mount the directory with vers=4.1 or later.',
-          ]
-        : []),
+    warnings: applicable([
+      request.lockCheck === false && 'Without locks, only fencing prevents a second copy of a guest.',
+      types.includes('nfs') &&
+        'With NFSv3, a guest can stay down until its failed host has booted. Mount the directory with vers=4.1 or later.',
       ...[...new Set(types)]
         .filter((type) => LOCAL_TO_LIBVIRT.test(type))
         .map(
           (type) =>
             `libvirt mistakes ${type} for a local file system, and refuses live migrations. Use the kernel's client, or create each guest with --set migrate_unsafe=yes.`,
         ),
-    ],
+    ]),
     result: success(
       `The storage is ready. Next, run: picket guest create NAME --memory SIZE --disk SIZE --image FILE${isOnly ? '' : ` --pool ${root}`}`,
     ),
@@ -113,8 +108,9 @@ export async function planDirectoryInit(
 
 async function denyingNfs(nodes: readonly Node[], types: readonly string[]): Promise<readonly Node[]> {
   const clients = nodes.filter((_, index) => types[index]?.startsWith('nfs'));
-  const settings = await settled(clients.map((node) => node.attempt(['getsebool', 'virt_use_nfs'])));
-  return clients.filter((_, index) => settings[index]?.stdout.includes('--> off'));
+  return nodesWhere(clients, async (node) =>
+    (await node.attempt(['getsebool', 'virt_use_nfs'])).stdout.includes('--> off'),
+  );
 }
 
 /** Returns the type of the file system. */

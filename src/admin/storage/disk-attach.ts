@@ -2,14 +2,13 @@
  * `picket disk attach` and `picket disk create --attach`. The service gets the disk first, then the stored definition, and
  * the running guest last. The guest can therefore fail over after any step.
  */
-
-import { checksum } from '#src/base/checksum.ts';
 import { errorMessage } from '#src/base/ports.ts';
 import { find, readTree, renderTree } from '#src/base/xml/tree.ts';
 import { withAbsentNodes } from './absent-nodes.ts';
-import { type Disk, isIncomplete, RESERVED } from './designs/design.ts';
+import { type Disk, isIncomplete, RESERVED, tagsWith } from './designs/design.ts';
 import { existingDisk, hasSize, newDisk, type PlannedDisk } from './disk-create.ts';
 import { planServiceDisk, requireActivatable } from './disk-service.ts';
+import { reservationOf } from './guest-disks.ts';
 import { diskXml, freeTarget, serialOf } from './guest-drives.ts';
 import {
   attachmentsOf,
@@ -81,13 +80,13 @@ export async function planDiskAttach(
     const text = `Add ${disk.path} to the definition of ${guest.name} as ${target.dev}`;
     steps.push(storeDefinition(cluster, guest.name, text, edit, disk.path));
   }
-  if (existing === undefined || reservationsOf(existing).length > 0)
+  if (existing === undefined || tagsWith(existing, RESERVED).length > 0)
     steps.push({
       text: `Mark the disk ${name} as attached`,
       async run() {
         // Only the node that has activated a shared volume can change its tags.
         const current = requireDisk(await takeInventory(cluster), name);
-        for (const tag of reservationsOf(current)) await current.setTag(tag, false);
+        for (const tag of tagsWith(current, RESERVED)) await current.setTag(tag, false);
       },
     });
   let remaining = obstacle;
@@ -141,7 +140,7 @@ async function planDisk(
   if (creation !== undefined) {
     const { size, link } = creation;
     // A repeated command recognizes its disk by this tag, and afterward by the guest's definition.
-    const tag = `${RESERVED}${checksum(JSON.stringify([guest.name, size])).slice(0, 16)}`;
+    const tag = reservationOf([guest.name, size]);
     if (existing === undefined) {
       const own = inventory.disks.find((disk) => usesOf(inventory, guest, disk).length > 0);
       if (creation.pool === undefined) requireAllPools(inventory);
@@ -160,7 +159,7 @@ async function planDisk(
     }
     const isFinished = usesOf(inventory, guest, existing).length > 0 && hasSize(existing, size);
     const isInPool = (creation.pool ?? existing.pool) === existing.pool;
-    if (!isInPool || (!isFinished && !reservationsOf(existing).includes(tag)))
+    if (!isInPool || (!isFinished && !tagsWith(existing, RESERVED).includes(tag)))
       fail(
         `disk ${name} already exists in ${existing.pool}. Choose another name, or attach it with its data: picket disk attach ${name} ${guest.name}`,
       );
@@ -179,10 +178,6 @@ async function planDisk(
 
 function usesOf({ guests }: Inventory, { name }: ManagedGuest, disk: Disk): ReturnType<typeof attachmentsOf> {
   return guests.flatMap((guest) => (guest.name === name ? attachmentsOf(guest, disk) : []));
-}
-
-function reservationsOf({ tags }: Disk): readonly string[] {
-  return [...new Set(tags.flat().filter((tag) => tag.startsWith(RESERVED)))];
 }
 
 /** The sources through which the guest may already use the disk, including links to it and overlays on it. */

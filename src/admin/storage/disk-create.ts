@@ -19,7 +19,7 @@ import {
   takeInventory,
 } from './inventory.ts';
 import { type Cluster, fail } from './node.ts';
-import { type IfNeeded, type Plan, runAll, type Step, success } from './plan.ts';
+import { applicable, type IfNeeded, type Plan, runAll, type Step, success } from './plan.ts';
 import { nodesIn, type Placement, placed } from './scope.ts';
 import { MIB, sizeText } from './values.ts';
 
@@ -66,22 +66,18 @@ export async function newDisk(inventory: Inventory, pool: Pool, disk: NewDisk): 
   const cleanup = await leftoverRemoval(inventory, name);
   const created = await pool.create({ ...disk, tags: [OWNED, INCOMPLETE, ...disk.tags] });
   const undo = async (): Promise<void> => runAll(await leftoverRemoval(await takeInventory(inventory), name));
-  const steps: Step[] = [
-    ...(cleanup.length === 0
-      ? []
-      : [
-          {
-            text: `Delete the incomplete disk ${name}, which an interrupted command left behind`,
-            run: () => runAll(cleanup),
-          },
-        ]),
+  const steps: Step[] = applicable([
+    cleanup.length > 0 && {
+      text: `Delete the incomplete disk ${name}, which an interrupted command left behind`,
+      run: () => runAll(cleanup),
+    },
     ...created.steps.map((step, index) => (index === 0 ? { ...step, undo } : step)),
     {
       text: `Mark the disk ${name} as complete`,
       run: () => created.setTag(INCOMPLETE, false),
       commits: true,
     },
-  ];
+  ]);
   return { ...created, steps };
 }
 

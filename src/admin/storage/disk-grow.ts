@@ -1,11 +1,11 @@
 /** `picket disk grow`. Nothing is ever shrunk, so a volume that was extended before a failure keeps its unused space. */
 import { guestsOf } from '#src/config/guests.ts';
-import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import { sharedResources } from './designs/design.ts';
 import { requireComplete } from './disk-create.ts';
 import { attachmentsOf, namesake, requireDisk, takeInventory, usageText } from './inventory.ts';
 import { type Cluster, fail, type Node } from './node.ts';
 import { type Plan, success } from './plan.ts';
+import { listGuests } from './tools/libvirt.ts';
 import { MIB, sizeText } from './values.ts';
 
 export interface NewSize {
@@ -81,9 +81,7 @@ export async function planDiskGrow(
 }
 
 async function currentHost({ nodes }: Cluster, guest: string): Promise<Node | undefined> {
-  for (const node of nodes)
-    if (guestNames((await node.runIfInstalled(['virsh', 'list', '--name'])) ?? '').includes(guest))
-      return node;
+  for (const node of nodes) if ((await listGuests(node)).includes(guest)) return node;
   return undefined;
 }
 

@@ -13,7 +13,7 @@ import {
 import { drbdPools } from './designs/drbd-pool.ts';
 import { existingDisk, newDisk } from './disk-create.ts';
 import { findDisk, type Inventory, takeInventory, usersOf } from './inventory.ts';
-import { type Cluster, fail, UNLIMITED } from './node.ts';
+import { type Cluster, fail, realPaths, UNLIMITED } from './node.ts';
 import { type Plan, type Step, success } from './plan.ts';
 import { disableUnits, enableLvmLocking, hideGuestDisks, lvmSettingsOf, planGroup } from './prepare-hosts.ts';
 import {
@@ -122,9 +122,7 @@ async function requireMember(node: SurveyedNode, vg: string, device: string): Pr
   const members = (await lvmReport(node, 'pv', ['pv_name', 'vg_name']))
     .filter((row) => row.vg_name === vg)
     .map((row) => row.pv_name);
-  const [wanted = '', ...actual] = (await node.run(['realpath', '-mz', '--', device, ...members])).split(
-    '\0',
-  );
+  const [wanted = '', ...actual] = await realPaths(node, [device, ...members]);
   if (!actual.includes(wanted))
     fail(
       `the volume group ${vg} already exists on ${node.name}, without ${device}. Omit the device to use that group, or choose another name with --vg`,

@@ -1,8 +1,9 @@
 /** `picket guest cdrom`. Every node has an image before a definition refers to it, and keeps it until none does. */
 import { errorMessage } from '#src/base/ports.ts';
-import { find, readTree, renderTree, type XmlNode } from '#src/base/xml/tree.ts';
+import { find, readTree, renderTree } from '#src/base/xml/tree.ts';
 import { listed } from '#src/conditions/format.ts';
 import { diskOf } from '#src/libvirt/domain-xml.ts';
+import { element, withoutChildren } from './copies/definition.ts';
 import { cdromXml, freeTarget, type Target } from './guest-drives.ts';
 import { copiedMedium, isMediaCopy, mediaDirectory, planMedia, sizeOfFile } from './guest-media.ts';
 import {
@@ -15,7 +16,7 @@ import {
   withDevice,
 } from './managed-guest.ts';
 import { type Cluster, fail, filesAt, type Node, UNLIMITED } from './node.ts';
-import { onEach, type Plan, type Step, settled } from './plan.ts';
+import { nodesWhere, onEach, type Plan, type Step, settled } from './plan.ts';
 import { readGuests } from './tools/libvirt.ts';
 
 export interface CdromRequest {
@@ -38,8 +39,7 @@ export async function planGuestCdrom(
   const target = chooseDrive(guest, path, drive);
   const steps: Step[] = [];
   if (image !== undefined) {
-    const present = await settled(guest.nodes.map((node) => filesAt(node, path)));
-    const lacking = guest.nodes.filter((_, index) => present[index]?.length === 0);
+    const lacking = await nodesWhere(guest.nodes, async (node) => (await filesAt(node, path)).length === 0);
     if (lacking.length > 0)
       steps.push(...(await planMedia(lacking, [await copiedMedium(cluster.local, image, path, imageCheck)])));
   }
@@ -159,13 +159,6 @@ function chooseDrive({ name, stored, live }: ManagedGuest, path: string, wanted:
 
 /** Replaces only the medium, so that the drive keeps its address and boot order. An empty `path` ejects it. */
 function withMedium(definition: string, target: string, path: string): string {
-  const element = (name: string, attributes: XmlNode['attributes']): XmlNode => ({
-    name,
-    attributes,
-    children: [],
-    text: '',
-    line: 0,
-  });
   return definition.replace(/<disk\s[\s\S]*?<\/disk>/g, (text) => {
     const disk = readTree(text);
     if (disk === undefined || diskOf(disk).target !== target) return text;
@@ -173,7 +166,7 @@ function withMedium(definition: string, target: string, path: string): string {
       element('driver', { ...find(disk, 'driver')[0]?.attributes, type: 'raw' }),
       // The guest must also start on a node that lacks the file.
       ...(path === '' ? [] : [element('source', { file: path, startupPolicy: 'optional' })]),
-      ...disk.children.filter(({ name }) => !['driver', 'source', 'backingStore', 'auth'].includes(name)),
+      ...withoutChildren(disk, ['driver', 'source', 'backingStore', 'auth']).children,
     ];
     return renderTree({ ...disk, attributes: { ...disk.attributes, type: 'file' }, children });
   });

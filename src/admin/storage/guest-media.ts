@@ -8,7 +8,7 @@ import { requireComplete } from './images/container-check.ts';
 import { convertImage } from './images/convert.ts';
 import { COPY_AGAIN, type ImageFile } from './images/image-file.ts';
 import { requireRawImage, requireUnpacked } from './images/raw-check.ts';
-import { copyFile, fail, fileSystemAt, filesAt, type Node, namesOf } from './node.ts';
+import { copyFile, fail, fileSystemAt, filesAt, type Node, namesOf, realPaths } from './node.ts';
 import { type Step, settled } from './plan.ts';
 import { MIB, sizeText } from './values.ts';
 
@@ -39,7 +39,9 @@ export async function sizeOfFile(node: Node, path: string): Promise<number> {
     : fail(`${path} does not exist on ${node.name}, or is not a regular file`);
 }
 
-interface ImageInfo {
+/** The output of `qemu-img info`. */
+export interface ImageInfo {
+  readonly filename?: string;
   readonly format?: string;
   readonly 'virtual-size'?: number;
   readonly 'backing-filename'?: string;
@@ -79,7 +81,7 @@ export async function imageCopy(
 ): Promise<(path: string) => readonly Step[]> {
   const file = await openImage(local, image);
   // QEMU's locks do not protect a raw image from readers, or any image from other nodes.
-  const [actual = image] = (await local.run(['realpath', '-mz', '--', image])).split('\0');
+  const [actual = image] = await realPaths(local, [image]);
   const writer = guests.find(({ disks }) =>
     disks.some(({ isAttached, image: used }) => isAttached && used === actual),
   );

@@ -18,7 +18,7 @@ import { directoryStorage } from './designs/directory.ts';
 import { drbdStorage } from './designs/drbd.ts';
 import { gfs2Storage } from './designs/gfs2.ts';
 import { isNamedAfter } from './disk-names.ts';
-import { type Cluster, fail, namesOf } from './node.ts';
+import { type Cluster, fail, namesOf, realPaths } from './node.ts';
 import { settled } from './plan.ts';
 import { deletionAdvice, readSnapshots, type StoredSnapshot, snapshotWith } from './snapshot-record.ts';
 import { readDrbd } from './tools/drbd.ts';
@@ -63,7 +63,7 @@ export async function takeInventory(cluster: Cluster): Promise<Inventory> {
 async function resolveDevices({ config, local }: Cluster): Promise<Inventory['devices']> {
   const names = config.services.flatMap(startOrder).flatMap(({ attributes }) => attributes['device'] || []);
   if (names.length === 0) return new Map();
-  const paths = (await local.run(['realpath', '-mz', '--', ...names.map(blockDevice)])).split('\0');
+  const paths = await realPaths(local, names.map(blockDevice));
   return new Map(names.map((name, index) => [name, paths[index] ?? name]));
 }
 

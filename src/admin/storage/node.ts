@@ -125,6 +125,11 @@ export async function filesAt(node: Node, path: string): Promise<readonly FileEn
   });
 }
 
+/** Resolves all links. The paths do not have to exist. */
+export async function realPaths(node: Node, paths: readonly string[]): Promise<readonly string[]> {
+  return (await node.run(['realpath', '-mz', '--', ...paths])).split('\0').slice(0, -1);
+}
+
 /** The file appears under its name only when it is complete. */
 export async function copyFile(
   from: Node,

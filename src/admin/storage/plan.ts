@@ -45,6 +45,11 @@ export function success(message: string): Plan['result'] {
   return () => ({ ok: true, message });
 }
 
+/** Builds a list of steps or messages in which some entries have the form `condition && entry`. */
+export function applicable<T>(entries: readonly (T | false)[]): T[] {
+  return entries.filter((entry): entry is T => entry !== false);
+}
+
 /** A step that runs on several nodes concurrently, or no step if there are no nodes. */
 export function onEach<N extends Node>(
   nodes: readonly N[],
@@ -61,6 +66,15 @@ export function onEach<N extends Node>(
 export async function settled<T>(work: readonly Promise<T>[]): Promise<readonly T[]> {
   await Promise.allSettled(work);
   return Promise.all(work);
+}
+
+/** Tests the nodes concurrently. */
+export async function nodesWhere<N extends Node>(
+  nodes: readonly N[],
+  matches: (node: N) => Promise<boolean>,
+): Promise<readonly N[]> {
+  const results = await settled(nodes.map(matches));
+  return nodes.filter((_, index) => results[index]);
 }
 
 /** Runs steps as part of another step. */

@@ -1,6 +1,4 @@
 /** The setup that `picket disk init` and `picket node rebuild` perform on a new host. */
-import { parseJson } from '#src/base/json.ts';
-import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import {
   isScanned,
   LVM_SETTINGS,
@@ -9,48 +7,22 @@ import {
 } from '#src/preflight/drbd/lvm-settings.ts';
 import { OWNED, type SurveyedNode } from './designs/design.ts';
 import { addLine, fail, type Node } from './node.ts';
-import { physicalDisksOf } from './physical-disks.ts';
-import { onEach, type Step, settled } from './plan.ts';
+import { nodesWhere, onEach, type Step } from './plan.ts';
+import { lsblk, physicalDisksOf, signaturesOf } from './tools/block-devices.ts';
+import { listGuests } from './tools/libvirt.ts';
 import { type Group, lvmReport, WITHOUT_LOCKS } from './tools/lvm.ts';
 import { MIB, sizeText } from './values.ts';
 
 const LVM_FILE = '/etc/lvm/lvmlocal.conf';
 const EXTENT = 4 * MIB;
 
-async function select<N extends Node>(
-  nodes: readonly N[],
-  matches: (node: N) => Promise<boolean>,
-): Promise<readonly N[]> {
-  const results = await settled(nodes.map(matches));
-  return nodes.filter((_, index) => results[index]);
-}
-
 /** Returns the size of a block device, or throws unless it is unused and has no signature of any kind. */
 export async function requireEmptyDevice(node: Node, device: string): Promise<number> {
-  const { stdout } = await node.attempt([
-    'lsblk',
-    '--json',
-    '--bytes',
-    '--paths',
-    '-o',
-    'NAME,SIZE,MOUNTPOINT',
-    device,
-  ]);
-  type Entry = {
-    readonly name: string;
-    readonly size: number;
-    readonly mountpoint: string | null;
-    readonly children?: unknown;
-  };
-  const found = parseJson<{ readonly blockdevices?: readonly Entry[] }>(stdout)?.blockdevices?.[0];
+  const [found] = await lsblk(node, ['--bytes', '--paths', '-o', 'NAME,SIZE,MOUNTPOINT'], device);
   if (found === undefined) fail(`${device} is not a block device on ${node.name}; see lsblk there`);
   if (found.children !== undefined || found.mountpoint !== null)
     fail(`${device} on ${node.name} is partitioned or in use; see lsblk ${device} there`);
-  const signatures = [
-    ...new Set(
-      (await node.run(['wipefs', '--no-act', '--noheadings', '--output', 'TYPE', device])).match(/\S+/g),
-    ),
-  ].join(', ');
+  const signatures = (await signaturesOf(node, device)).join(', ');
   // An interrupted vgcreate leaves a physical volume that belongs to no group.
   const isUnassigned =
     signatures === 'LVM2_member' &&
@@ -102,7 +74,7 @@ export async function lvmSettingsOf(node: Node): Promise<LvmSettings> {
 
 /** Hides the volume groups inside guests from the hosts. A filter that an operator has set is left to `picket doctor`. */
 export async function hideGuestDisks(nodes: readonly Node[]): Promise<readonly Step[]> {
-  const exposed = await select(nodes, async (node) => {
+  const exposed = await nodesWhere(nodes, async (node) => {
     const settings = await lvmSettingsOf(node);
     const isSet = (await node.attempt(['lvm', 'config', 'devices/global_filter'])).code === 0;
     return !isSet && settings.devicesFile === undefined && isScanned(['/dev/drbd0'], settings) === true;
@@ -113,7 +85,7 @@ export async function hideGuestDisks(nodes: readonly Node[]): Promise<readonly S
 }
 
 export async function enableLvmLocking(nodes: readonly Node[]): Promise<readonly Step[]> {
-  const disabled = await select(nodes, async (node) => {
+  const disabled = await nodesWhere(nodes, async (node) => {
     await node.run(['lvmlockd', '--version']);
     return !(await node.run(['lvm', 'config', '--type', 'full', 'global/use_lvmlockd'])).includes('=1');
   });
@@ -125,14 +97,12 @@ export async function enableLvmLocking(nodes: readonly Node[]): Promise<readonly
 /** Picket replaces these units. They are kept on a host that already has DRBD resources or running guests. */
 export async function disableUnits(nodes: readonly SurveyedNode[]): Promise<readonly Step[]> {
   const steps: Step[] = [];
-  const bare = await select(
+  const bare = await nodesWhere(
     nodes,
-    async (node) =>
-      node.definitions.length === 0 &&
-      guestNames((await node.runIfInstalled(['virsh', 'list', '--name'])) ?? '').length === 0,
+    async (node) => node.definitions.length === 0 && (await listGuests(node)).length === 0,
   );
   for (const unit of ['drbd.service', 'libvirt-guests.service']) {
-    const enabled = await select(
+    const enabled = await nodesWhere(
       bare,
       async (node) => (await node.attempt(['systemctl', 'is-enabled', unit])).stdout.trim() === 'enabled',
     );

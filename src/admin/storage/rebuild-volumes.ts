@@ -5,11 +5,11 @@ import { isScanned } from '#src/preflight/drbd/lvm-settings.ts';
 import { INCOMPLETE, OWNED } from './designs/design.ts';
 import type { Copy, Replicated } from './designs/replicas.ts';
 import { PENDING, SINGLE } from './designs/single-copy.ts';
-import { fail } from './node.ts';
-import { physicalDisksOf } from './physical-disks.ts';
+import { fail, realPaths } from './node.ts';
 import { onEach, type Step } from './plan.ts';
 import { lvmSettingsOf, requireEmptyDevice } from './prepare-hosts.ts';
 import { requireSameSectors, type SectorSize, sectorSizeOf } from './sector-sizes.ts';
+import { physicalDisksOf } from './tools/block-devices.ts';
 import { createMetadata, forgetMetadata } from './tools/drbd.ts';
 import { createVolume, groupOn, removeVolume, requireSpace } from './tools/lvm.ts';
 import { MIB, sizeText } from './values.ts';
@@ -124,7 +124,7 @@ async function requireRawDevice(
     fail(`${device} on ${target.name} is smaller than ${sizeText(size)}`);
   if ((await target.runIfInstalled(['lvm', 'version'])) === undefined) return;
   const settings = await lvmSettingsOf(target);
-  const [actual = device] = (await target.run(['realpath', '-mz', '--', device])).split('\0');
+  const [actual = device] = await realPaths(target, [device]);
   if (
     settings.devicesFile === undefined ? isScanned([device, actual], settings) !== false : settings.searches
   )

@@ -1,6 +1,7 @@
 /** Determines the nodes of a guest or disk. */
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { listed } from '#src/conditions/format.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { splitWords } from '#src/config/reading/attribute-values.ts';
 import { allowsNode, type Scope } from '#src/config/services/may-run.ts';
@@ -17,10 +18,14 @@ export interface Placement extends Scope {
   readonly link?: string;
 }
 
+export function hasDomain({ domains }: ClusterConfig, name: string): boolean {
+  return domains.some((one) => one.name.toLowerCase() === name.toLowerCase());
+}
+
 /** The online nodes that the scope allows. */
 export function nodesIn({ config, nodes }: Survey, scope: Scope): readonly SurveyedNode[] {
   const { domain } = scope;
-  if (domain !== undefined && !config.domains.some(({ name }) => name.toLowerCase() === domain.toLowerCase()))
+  if (domain !== undefined && !hasDomain(config, domain))
     fail(`cluster.xml has no failover domain ${domain}. Add it with: picket config edit`);
   return nodes.filter((node) => allowsNode(scope, config, node));
 }

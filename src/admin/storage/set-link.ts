@@ -20,10 +20,12 @@ import {
   minorsOf,
   type Replicated,
   replicatedResources,
+  withCurrentStatus,
 } from './designs/replicas.ts';
 import { surveyNodes } from './inventory.ts';
 import { type Cluster, fail, filesAt, type Node, namesOf } from './node.ts';
-import { onEach, type Plan, type Step, settled, waitFor } from './plan.ts';
+import { nodesWhere, onEach, type Plan, type Step, settled, waitFor } from './plan.ts';
+import { lacksDisk } from './replacement-survey.ts';
 import { followResync } from './resync.ts';
 import { applyEdit, checkEdit, type Edit } from './services.ts';
 import { hostOf, isConnected, isStandAlone, isUpToDate, readCounters, statusOf } from './tools/drbd.ts';
@@ -114,11 +116,9 @@ async function planMove(cluster: Cluster, resource: Replicated, link: string): P
       `it is StandAlone on ${alone.name}. Run drbdadm adjust ${name} there, or after a split brain: picket drbd resolve ${name}`,
     );
   const ips = listed(endpoints.map(({ to }) => to));
-  const currentStates = (): Promise<readonly Copy[]> =>
-    settled(sides.map(async (side) => ({ ...side, status: await statusOf(side, name) })));
 
   async function reconnect(key: 'from' | 'to'): Promise<void> {
-    const states = await currentStates();
+    const states = await withCurrentStatus(sides, name);
     const outdated = await usingOtherAddresses(sides, name, key);
     if (outdated.length > 0) requireMovable(name, states);
     // The Secondary disconnects first. The Primary then records the Outdated peer before it loses the connection.
@@ -152,7 +152,7 @@ async function planMove(cluster: Cluster, resource: Replicated, link: string): P
           async run() {
             await reconnect('to');
             await waitFor(cluster.clock, CONNECT_MS, async () =>
-              !isUp || (await currentStates()).every(({ status }) => isConnected(status))
+              !isUp || (await withCurrentStatus(sides, name)).every(({ status }) => isConnected(status))
                 ? undefined
                 : `DRBD ${name} did not connect. Allow TCP port ${endpoints[0]?.port} between ${ips}`,
             );
@@ -215,29 +215,24 @@ function requireMovable(name: string, copies: readonly Pick<Copy, 'name' | 'stat
   const suspended = where(({ suspended }) => suspended.length > 0);
   if (suspended.length > 0) fail(`its I/O is suspended on ${namesOf(suspended)}. See picket status`);
   const unusable = where(
-    (status) =>
-      status.disks.some((disk) => ['Diskless', 'Failed'].includes(disk)) ||
-      (status.role === 'Primary' && !isUpToDate(status)),
+    (status) => lacksDisk(status.disks) || (status.role === 'Primary' && !isUpToDate(status)),
   );
   if (unusable.length > 0)
     fail(`its disk on ${namesOf(unusable)} is not up to date. See drbdadm status ${name}`);
 }
 
 /** The sides on which the resource is up, but not configured with these addresses in the kernel. */
-async function usingOtherAddresses(
+function usingOtherAddresses(
   sides: readonly Side[],
   name: string,
   key: 'from' | 'to',
 ): Promise<readonly Side[]> {
-  const found = await settled(
-    sides.map(async (side) => {
-      const status = await statusOf(side, name);
-      if (status === undefined) return [];
-      const shown = isStandAlone(status) ? '' : await side.run(['drbdsetup', 'show', name]);
-      return side.endpoints.every((one) => countOf(shown, one[key], one.port) > 0) ? [] : [side];
-    }),
-  );
-  return found.flat();
+  return nodesWhere(sides, async (side) => {
+    const status = await statusOf(side, name);
+    if (status === undefined) return false;
+    const shown = isStandAlone(status) ? '' : await side.run(['drbdsetup', 'show', name]);
+    return side.endpoints.some((one) => countOf(shown, one[key], one.port) === 0);
+  });
 }
 
 /** Only the addresses are replaced, because one invalid file would make drbdadm refuse every resource. */

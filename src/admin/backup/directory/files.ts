@@ -5,6 +5,7 @@
 import { constants } from 'node:fs';
 import { type FileHandle, lstat, open } from 'node:fs/promises';
 import { join } from 'node:path';
+import { checksum } from '#src/base/checksum.ts';
 import { HostError } from '#src/base/ports.ts';
 import { errorCode, hostError } from '#src/host/host-error.ts';
 import { fail } from '../../storage/node.ts';
@@ -16,7 +17,6 @@ import {
   parseManifest,
   type StoredDisk,
   type StoredFile,
-  sha256Of,
 } from '../manifest.ts';
 import type { BackupSummary } from '../store.ts';
 import { qcow2Problem } from './images.ts';
@@ -44,7 +44,7 @@ export async function readManifest(source: string): Promise<Manifest> {
   const manifest = parseManifest(data.toString(), join(source, MANIFEST_FILE));
   // The manifest has all other checksums, so losing this file does not lose the backup.
   const sums = join(source, CHECKSUM_FILE);
-  if ((await exists(sums)) && !(await read(CHECKSUM_FILE)).includes(sha256Of(data)))
+  if ((await exists(sums)) && !(await read(CHECKSUM_FILE)).includes(checksum(data)))
     fail(
       `backup ${source} is damaged: ${MANIFEST_FILE} ${MISMATCH} in ${CHECKSUM_FILE}. Use another backup. If you have edited the manifest, delete ${sums}`,
     );

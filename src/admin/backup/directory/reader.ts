@@ -1,10 +1,11 @@
 /** Opens and lists the backups in a directory. */
 import { stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
+import { checksum } from '#src/base/checksum.ts';
 import { errorMessage } from '#src/base/ports.ts';
 import { errorCode, hostError } from '#src/host/host-error.ts';
 import { fail } from '../../storage/node.ts';
-import { MANIFEST_FILE, sha256Of, smallFiles } from '../manifest.ts';
+import { MANIFEST_FILE, smallFiles } from '../manifest.ts';
 import { type ClusterIdentity, eligibleBackups, requireKnownLatest } from '../selection.ts';
 import type { Backup, ListedBackup } from '../store.ts';
 import { type Chain, openChain } from './chain.ts';
@@ -119,7 +120,7 @@ async function openOne(source: string): Promise<Backup & { readonly chain: Chain
     readFile: (file) =>
       withStored(source, file, async (handle) => {
         const data = await handle.readFile();
-        return sha256Of(data) === file.sha256 ? data : damaged(source, file.name, MISMATCH);
+        return checksum(data) === file.sha256 ? data : damaged(source, file.name, MISMATCH);
       }),
     verify: (transfer = {}, verified = new Set()) =>
       verifyChain({ source, manifest }, chain, transfer, verified).finally(() =>

@@ -1,6 +1,8 @@
 /** Divides a saved cluster.xml into the elements that a recovery adds, and those that the operator must set up again. */
+
+import { elementLines } from '#src/admin/import/xml-text.ts';
 import type { Cluster } from '#src/admin/storage/node.ts';
-import { escaped } from '#src/base/xml/attributes.ts';
+import { hasDomain } from '#src/admin/storage/scope.ts';
 import { find, readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import { listed } from '#src/conditions/format.ts';
 import { commandLine } from '#src/conditions/step.ts';
@@ -25,10 +27,6 @@ const STORAGE = ['drbd', 'clvm', 'lvm', 'gfs2', 'dlm', 'lvmlockd'];
 const OPTIONAL_ELEMENTS = ['alert', 'notify', 'witness', 'watchdog', 'bmc_timer'];
 
 const nameOf = ({ attributes }: XmlNode): string => attributes['name'] ?? '';
-
-export function hasDomain({ domains }: ClusterConfig, name: string): boolean {
-  return domains.some((one) => one.name.toLowerCase() === name.toLowerCase());
-}
 
 export function isStorage(service: ServiceConfig): boolean {
   return service.instanceOf !== undefined && startOrder(service).every(({ type }) => STORAGE.includes(type));
@@ -57,7 +55,9 @@ export async function additionsOf(cluster: Cluster, saved: SavedConfig): Promise
       checks.push(check);
   const sections = find(root, 'rm', 'failoverdomains').slice(0, Math.min(1, domains.length));
   return {
-    lines: [...sections.map((section) => ({ ...section, children: domains })), ...checks].flatMap(linesOf),
+    lines: [...sections.map((section) => ({ ...section, children: domains })), ...checks].flatMap(
+      elementLines,
+    ),
     summary: listed([
       ...domains.map((domain) => `the failover domain ${nameOf(domain)}`),
       ...checks.map((check) => `the health check ${nameOf(check)}`),
@@ -84,14 +84,6 @@ async function isPortable({ nodes }: Cluster, { attributes: { carrier, ping } }:
   if (carrier === undefined) return ping !== undefined;
   const found = await Promise.all(nodes.map((node) => node.text(`/sys/class/net/${carrier}/ifindex`)));
   return !found.includes(undefined);
-}
-
-function linesOf({ name, attributes, children }: XmlNode): readonly string[] {
-  const tag = [name, ...Object.entries(attributes).map(([key, value]) => `${key}="${escaped(value)}"`)].join(
-    ' ',
-  );
-  if (children.length === 0) return [`<${tag}/>`];
-  return [`<${tag}>`, ...children.flatMap(linesOf).map((line) => `  ${line}`), `</${name}>`];
 }
 
 /** Lists the parts of the saved cluster.xml that `text` lacks, apart from the guests and the nodes. */

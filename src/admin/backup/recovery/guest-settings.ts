@@ -1,4 +1,6 @@
 /** Adapts the settings of all recovered guests to the new cluster, and orders the guests by their relations. */
+
+import { hasDomain } from '#src/admin/storage/scope.ts';
 import { MASK } from '#src/base/secrets/secret-parts.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -7,7 +9,7 @@ import { settingsOf } from '../capture/settings.ts';
 import type { Manifest, ServiceSettings } from '../manifest.ts';
 import { RELATIONS } from '../restore/settings.ts';
 import type { Backup } from '../store.ts';
-import { hasDomain, isStorage } from './cluster-settings.ts';
+import { isStorage } from './cluster-settings.ts';
 import type { SavedConfig } from './roster.ts';
 
 export interface RecoveredGuest {

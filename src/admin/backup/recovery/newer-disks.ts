@@ -1,6 +1,7 @@
 /** Keeps a recovery from starting a guest on its backup while the guest's own disks still exist. */
 import { type Inventory, usersOf } from '#src/admin/storage/inventory.ts';
 import { fail, namesOf } from '#src/admin/storage/node.ts';
+import { applicable } from '#src/admin/storage/plan.ts';
 import { listed } from '#src/conditions/format.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { definitionOf } from '../restore/guest-restore.ts';
@@ -64,24 +65,15 @@ function refusal(open: ReadonlyMap<Job, readonly Survivor[]>): string {
   const clear = lines.filter(({ options }) => options !== undefined);
   const ambiguous = lines.filter(({ options, isInPool }) => options === undefined && isInPool);
   const outside = lines.filter(({ isInPool }) => !isInPool);
-  return [
+  return applicable([
     'these guests still have disks, which may be newer than their backups. Nothing was changed.',
     ...lines.map(({ text }) => text),
-    ...(clear.length === 0
-      ? []
-      : [
-          `To start ${namesOf(clear)} on these disks, add: ${clear.flatMap(({ options = [] }) => options).join(' ')}`,
-        ]),
-    ...(ambiguous.length === 0
-      ? []
-      : [
-          `For ${namesOf(ambiguous)}, select the current disks, and add --use-disk DISK for each disk of the backup`,
-        ]),
-    ...(outside.length === 0
-      ? []
-      : [
-          `For ${namesOf(outside)}, add --except GUEST. Then define the backup's domain.xml with virsh define, and run: picket guest add GUEST`,
-        ]),
+    clear.length > 0 &&
+      `To start ${namesOf(clear)} on these disks, add: ${clear.flatMap(({ options = [] }) => options).join(' ')}`,
+    ambiguous.length > 0 &&
+      `For ${namesOf(ambiguous)}, select the current disks, and add --use-disk DISK for each disk of the backup`,
+    outside.length > 0 &&
+      `For ${namesOf(outside)}, add --except GUEST. Then define the backup's domain.xml with virsh define, and run: picket guest add GUEST`,
     'To restore the backups to new disks instead, and keep these unused, add: --rollback',
-  ].join('\n');
+  ]).join('\n');
 }

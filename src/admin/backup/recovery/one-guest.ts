@@ -1,7 +1,8 @@
 /** The restore of one guest within a recovery. It never changes the disks of a guest that is in cluster.xml. */
-import { STARTING } from '#src/admin/storage/designs/design.ts';
+import { STARTING, tagsWith } from '#src/admin/storage/designs/design.ts';
 import { type Cluster, fail } from '#src/admin/storage/node.ts';
 import type { Plan, Step } from '#src/admin/storage/plan.ts';
+import { hasDomain } from '#src/admin/storage/scope.ts';
 import { applyEdit, shutdownStep, waitUntilStarted } from '#src/admin/storage/services.ts';
 import { errorMessage } from '#src/base/ports.ts';
 import { escaped } from '#src/base/xml/attributes.ts';
@@ -11,7 +12,6 @@ import { guestsOf } from '#src/config/guests.ts';
 import { planGuestRestore, type RestoreRequest } from '../restore/guest-restore.ts';
 import type { Tagged } from '../restore/path-markers.ts';
 import type { Backup } from '../store.ts';
-import { hasDomain } from './cluster-settings.ts';
 import type { RecoveredGuest } from './guest-settings.ts';
 import { guestNames, parseConfig } from './roster.ts';
 
@@ -20,10 +20,6 @@ export interface Job extends RecoveredGuest {
   /** A guest may have been stopped because another one has taken over its addresses or its work. */
   readonly staysStopped: boolean;
 }
-
-export const startingTags = ({ tags }: Tagged): readonly string[] => [
-  ...new Set(tags.flat().filter((tag) => tag.startsWith(STARTING))),
-];
 
 export async function withActiveConfig(cluster: Cluster): Promise<Cluster & { readonly text: string }> {
   const { text } = await cluster.client.config.show();
@@ -72,7 +68,7 @@ export async function finishingSteps(
     if (state !== 'disabled') await waitUntilStarted(cluster, id);
     else if (job.staysStopped) await keepDisabled(cluster, job);
     else fail(`${id} is disabled. To start it, run: picket enable ${id}`);
-    for (const disk of disks) for (const tag of startingTags(disk)) await disk.setTag(tag, false);
+    for (const disk of disks) for (const tag of tagsWith(disk, STARTING)) await disk.setTag(tag, false);
   }
   return [{ text: 'Mark the restore as complete', run }];
 }

@@ -1,8 +1,9 @@
 /** `picket guest restore --all`. Each guest is one step, whose failure does not end the plan. */
 import { requireStillAbsent } from '#src/admin/storage/copies/guest-copy.ts';
+import { STARTING, tagsWith } from '#src/admin/storage/designs/design.ts';
 import { choosePool, type Inventory, takeInventory } from '#src/admin/storage/inventory.ts';
 import { type Cluster, fail } from '#src/admin/storage/node.ts';
-import { execute, type Plan, type Step, success } from '#src/admin/storage/plan.ts';
+import { applicable, execute, type Plan, type Step, success } from '#src/admin/storage/plan.ts';
 import { applyEdit, type Edit } from '#src/admin/storage/services.ts';
 import { sizeText } from '#src/admin/storage/values.ts';
 import { errorMessage } from '#src/base/ports.ts';
@@ -19,14 +20,7 @@ import type { Backup, BackupStore } from '../store.ts';
 import { additionsOf, missingParts, readingCommand } from './cluster-settings.ts';
 import { adaptedGuest, inRecoveryOrder, type RecoveredGuest } from './guest-settings.ts';
 import { withSurvivingDisks } from './newer-disks.ts';
-import {
-  finishingSteps,
-  type Job,
-  preview,
-  restoreSteps,
-  startingTags,
-  withActiveConfig,
-} from './one-guest.ts';
+import { finishingSteps, type Job, preview, restoreSteps, withActiveConfig } from './one-guest.ts';
 import { guestNames, parseConfig, type Roster, readRoster, type SavedConfig } from './roster.ts';
 
 export interface RecoveryRequest
@@ -166,7 +160,7 @@ async function recoveredDisks(
   return [...inventory.disks, ...paths].filter((disk) => isRepeatedRecovery(backup, disk));
 }
 
-const isUnfinished = (disk: Tagged): boolean => startingTags(disk).length > 0;
+const isUnfinished = (disk: Tagged): boolean => tagsWith(disk, STARTING).length > 0;
 
 /** Returns undefined if the guest's restore was interrupted at its start. */
 async function outcomeOfPresent(
@@ -302,19 +296,18 @@ function stepOf(cluster: Cluster, inventory: Inventory, job: Job, outcomes: Outc
 function resultOf(outcomes: Outcomes, remaining: readonly string[], saved: SavedConfig | undefined) {
   const guests = [...outcomes].map(([guest, outcome]) => ({ guest, ...outcome }));
   const failed = guests.filter(({ state }) => state === 'failed').map(({ guest }) => guest);
-  const lines = [
+  const lines = applicable([
     ...guests.flatMap(({ guest, state, message }) =>
       `${state.padEnd(8)}  ${guest}: ${message}`.replaceAll('\n', '\n          ').split('\n'),
     ),
     '',
     'Set these up again, unless you already have:',
     ...remaining.map((part) => `  - ${part}`),
-    ...(saved === undefined
-      ? []
-      : [`To read the saved cluster.xml, which has no secrets, run: ${readingCommand(saved)}`]),
+    saved !== undefined &&
+      `To read the saved cluster.xml, which has no secrets, run: ${readingCommand(saved)}`,
     ...(failed.length === 0
       ? []
       : ['', `The restore of ${listed(failed)} failed. Correct the causes, and run the same command again.`]),
-  ];
+  ]);
   return { ok: failed.length === 0, message: lines.map(oneLine).join('\n'), guests, remaining };
 }

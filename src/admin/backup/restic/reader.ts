@@ -4,6 +4,7 @@ import { open } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { fail } from '#src/admin/storage/node.ts';
+import { checksum } from '#src/base/checksum.ts';
 import { errorMessage, HostError } from '#src/base/ports.ts';
 import {
   failDamaged,
@@ -12,7 +13,6 @@ import {
   parseManifest,
   type StoredDisk,
   type StoredFile,
-  sha256Of,
   smallFiles,
   USE_ANOTHER,
 } from '../manifest.ts';
@@ -109,7 +109,7 @@ async function readBackup(repository: Repository, saved: SavedBackup): Promise<B
   const manifest = parseManifest(text.toString(), `${MANIFEST_FILE} of ${source}`);
   function contentOf({ name, sha256 }: StoredFile, members = contents): Buffer {
     const data = members.get(name) ?? damaged(`${name} is missing`);
-    return sha256Of(data) === sha256 ? data : damaged(`the checksum of ${name} does not match`);
+    return checksum(data) === sha256 ? data : damaged(`the checksum of ${name} does not match`);
   }
   for (const file of manifest.files) contentOf(file);
   for (const { name, format, size, virtualSize } of manifest.disks)

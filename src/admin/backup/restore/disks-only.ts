@@ -5,7 +5,7 @@ import type { GuestSettings } from '#src/admin/storage/guest-addition.ts';
 import { mediaDirectory } from '#src/admin/storage/guest-media.ts';
 import type { Inventory } from '#src/admin/storage/inventory.ts';
 import { namesOf } from '#src/admin/storage/node.ts';
-import { onEach, type Plan } from '#src/admin/storage/plan.ts';
+import { applicable, onEach, type Plan } from '#src/admin/storage/plan.ts';
 import { localNodesIn } from '#src/admin/storage/scope.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { renderTree, textAt, type XmlNode } from '#src/base/xml/tree.ts';
@@ -57,18 +57,15 @@ export async function planDisksOnly(
   const settings = Object.entries({ ...saved.attributes, ...(saved.domain && { domain: saved.domain }) }).map(
     ([key, value]) => `${key}="${value}"`,
   );
-  const lines = [
+  const lines = applicable([
     `The disks of ${name} were restored to ${listed([...paths.values()])}, with the state of ${time} (${consistency}). No guest uses them yet.`,
     `Review ${definition}, which lacks console passwords and any devices that were added since the backup.`,
-    ...(firmware.length === 0
-      ? []
-      : [`The firmware state was not installed. It is in the same directory: ${namesOf(firmware)}.`]),
-    ...(service === undefined && settings.length > 0
-      ? [`Its settings in cluster.xml were: ${settings.join(' ')}`]
-      : []),
+    firmware.length > 0 &&
+      `The firmware state was not installed. It is in the same directory: ${namesOf(firmware)}.`,
+    service === undefined && settings.length > 0 && `Its settings in cluster.xml were: ${settings.join(' ')}`,
     ...disks.service.depend.map((id) => `Its service must depend on ${id}, which provides the new disks.`),
     ...remainingSteps(inventory, domain, definition, request),
-  ];
+  ]);
   return {
     steps: [
       ...disks.steps,

@@ -8,11 +8,11 @@ import { RESERVED, STARTING, sharedResources } from '#src/admin/storage/designs/
 import { digestOf, type GuestDisks } from '#src/admin/storage/guest-disks.ts';
 import { type Inventory, takeInventory } from '#src/admin/storage/inventory.ts';
 import { fail, fileSystemAt, type Node, namesOf, UNLIMITED } from '#src/admin/storage/node.ts';
-import { type Step, settled } from '#src/admin/storage/plan.ts';
+import { applicable, type Step, settled } from '#src/admin/storage/plan.ts';
 import { requireSharedDirectory } from '#src/admin/storage/shared-directory.ts';
+import { type BlockDevice, lsblk, signaturesOf } from '#src/admin/storage/tools/block-devices.ts';
 import { sizeText } from '#src/admin/storage/values.ts';
 import { zeroVolume } from '#src/admin/storage/zeroing.ts';
-import { parseJson } from '#src/base/json.ts';
 import { errorMessage, HostError } from '#src/base/ports.ts';
 import { listed } from '#src/conditions/format.ts';
 import { errorCode } from '#src/host/host-error.ts';
@@ -47,13 +47,6 @@ interface Destination extends SourceDisk {
 interface Preparation {
   readonly steps: readonly Step[];
   readonly warnings: readonly string[];
-}
-
-interface BlockDevice {
-  readonly size: number;
-  readonly type?: string;
-  readonly mountpoint: string | null;
-  readonly children?: readonly BlockDevice[];
 }
 
 export function diskOptions(disks: readonly { readonly target: string }[]): string {
@@ -213,14 +206,11 @@ async function prepareFile(
       reserve,
       { text: `${exists ? 'Replace' : 'Create'} the sparse file ${path} (${sizeText(size)})`, run: create },
     ],
-    warnings: [
-      ...(exists ? [`All data on ${path} will be lost.`] : []),
-      ...(size > free
-        ? [
-            `${path} can grow to ${sizeText(size)}, but only ${sizeText(free)} is free. A full file system pauses its guests.`,
-          ]
-        : []),
-    ],
+    warnings: applicable([
+      exists && `All data on ${path} will be lost.`,
+      size > free &&
+        `${path} can grow to ${sizeText(size)}, but only ${sizeText(free)} is free. A full file system pauses its guests.`,
+    ]),
   };
 }
 
@@ -238,15 +228,7 @@ async function prepareDevice(
   const { path, target, size } = destination;
   const sizes = new Set<number>();
   for (const node of all) {
-    const { stdout } = await node.attempt([
-      'lsblk',
-      '--json',
-      '--bytes',
-      '-o',
-      'NAME,SIZE,TYPE,MOUNTPOINT',
-      path,
-    ]);
-    const device = parseJson<{ readonly blockdevices?: readonly BlockDevice[] }>(stdout)?.blockdevices?.[0];
+    const [device] = await lsblk(node, ['--bytes', '-o', 'NAME,SIZE,TYPE,MOUNTPOINT'], path);
     if (device !== undefined && isBusy(device))
       fail(`${path} is in use on ${node.name}; see lsblk ${path} there`);
     if (nodes.includes(node))
@@ -261,8 +243,8 @@ async function prepareDevice(
     );
   if (end < size)
     fail(`${path} has ${end} bytes, but disk ${target} requires ${size}. Specify a larger device`);
-  const found = await local.run(['wipefs', '--no-act', '--noheadings', '--output', 'TYPE', path]);
-  const signatures = found.trim() === '' ? '' : ` (${listed([...new Set(found.match(/\S+/g))])})`;
+  const found = await signaturesOf(local, path);
+  const signatures = found.length === 0 ? '' : ` (${listed(found)})`;
   const warnings =
     absent.length === 0
       ? []

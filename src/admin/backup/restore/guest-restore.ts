@@ -12,7 +12,7 @@ import type { GuestSettings } from '#src/admin/storage/guest-addition.ts';
 import { mediaDirectory } from '#src/admin/storage/guest-media.ts';
 import { type Inventory, takeInventory } from '#src/admin/storage/inventory.ts';
 import { type Cluster, fail } from '#src/admin/storage/node.ts';
-import type { Plan, Step } from '#src/admin/storage/plan.ts';
+import { applicable, type Plan, type Step } from '#src/admin/storage/plan.ts';
 import { progressMeter } from '#src/admin/storage/progress.ts';
 import { nodesIn, type Placement, placed } from '#src/admin/storage/scope.ts';
 import { oneLine, shortened } from '#src/base/safe-text.ts';
@@ -271,38 +271,25 @@ export async function planGuestRestore(
       !isClone && {
         unchanged: `${name} was not restored again. It has the disks of an earlier restore of this backup, which was interrupted at its start, and may have written to them since.\nTo start it on these disks, run: picket enable ${present.service.id}\nTo discard any such writes, run: ${discard}`,
       }),
-    warnings: [
+    warnings: applicable([
       ...(disks?.warnings ?? []),
-      ...(newer.length === 0
-        ? []
-        : [
-            `${name} gets the data of its backup, although these disks may have newer data: ${listed(newer.map(({ description }) => description))}.${newer.every(({ isInPool }) => isInPool) ? ' To start it on them, specify --use-disk DISK' : ''}`,
-          ]),
-      ...(present === undefined
-        ? []
-        : [
-            `${name} returns to its state of ${manifest.time}.${kept.length === 0 ? '' : ` Its later writes remain only on its present disks: ${listed(kept)}.`}`,
-          ]),
-      ...(isRepeated ? [`${name} was already recovered from a backup, so this command is a rollback.`] : []),
-      ...(isClone || foreign === undefined
-        ? []
-        : [
-            present === undefined
-              ? `${foreign}. Verify that the guest no longer runs there, because its addresses are the same.`
-              : `${foreign}. Verify that it has the data that you expect for ${name}.`,
-          ]),
-      ...(backup.skipped === undefined
-        ? []
-        : [
-            `Another cluster has made a newer backup of a guest named ${manifest.guest}. To restore that one, specify ${backup.skipped}`,
-          ]),
+      newer.length > 0 &&
+        `${name} gets the data of its backup, although these disks may have newer data: ${listed(newer.map(({ description }) => description))}.${newer.every(({ isInPool }) => isInPool) ? ' To start it on them, specify --use-disk DISK' : ''}`,
+      present !== undefined &&
+        `${name} returns to its state of ${manifest.time}.${kept.length === 0 ? '' : ` Its later writes remain only on its present disks: ${listed(kept)}.`}`,
+      isRepeated && `${name} was already recovered from a backup, so this command is a rollback.`,
+      !isClone &&
+        foreign !== undefined &&
+        (present === undefined
+          ? `${foreign}. Verify that the guest no longer runs there, because its addresses are the same.`
+          : `${foreign}. Verify that it has the data that you expect for ${name}.`),
+      backup.skipped !== undefined &&
+        `Another cluster has made a newer backup of a guest named ${manifest.guest}. To restore that one, specify ${backup.skipped}`,
       ...(rollback ? rollbackChanges(inventory, layout, presentDisks, readTree(previous), domain) : []),
       ...diskNotes,
-      ...(isClone && request.connect === true
-        ? [
-            `${name} has the host name and any static IP address of ${manifest.guest}, and may conflict with it.`,
-          ]
-        : []),
+      isClone &&
+        request.connect === true &&
+        `${name} has the host name and any static IP address of ${manifest.guest}, and may conflict with it.`,
       ...(rollback?.warnings ?? []),
       ...settings.warnings,
       ...find(domain, 'devices', 'disk')
@@ -315,13 +302,10 @@ export async function planGuestRestore(
       ...warnings,
       ...consoles.warnings,
       ...access.map((one) => `${name} has access to the hosts: ${one}`),
-    ],
-    notes: [
-      ...(useDisk === undefined
-        ? []
-        : [
-            `It uses the existing ${listed(useDisk)}, with the definition and firmware state of ${manifest.time}.`,
-          ]),
+    ]),
+    notes: applicable([
+      useDisk !== undefined &&
+        `It uses the existing ${listed(useDisk)}, with the definition and firmware state of ${manifest.time}.`,
       ...(mayHaveRun || useDisk !== undefined
         ? []
         : [`Its disks have the state of ${manifest.time} (${manifest.consistency}).`, ...diskNotes]),
@@ -332,12 +316,9 @@ export async function planGuestRestore(
             `Its previous definition is in ${archive}.`,
           ]),
       ...leftoverNotes(layout),
-      ...(isOffline
-        ? [
-            `Its network is disconnected, because it has the host name and any static IP address of ${manifest.guest}. Change them on its console, remove <link state='down'/> with picket guest edit ${name}, and run: picket restart ${name}`,
-          ]
-        : []),
-    ],
+      isOffline &&
+        `Its network is disconnected, because it has the host name and any static IP address of ${manifest.guest}. Change them on its console, remove <link state='down'/> with picket guest edit ${name}, and run: picket restart ${name}`,
+    ]),
   });
   return {
     ...plan,

@@ -12,7 +12,7 @@ import type { GuestDisks } from '#src/admin/storage/guest-disks.ts';
 import { mediaDirectory } from '#src/admin/storage/guest-media.ts';
 import { type Inventory, usersOf } from '#src/admin/storage/inventory.ts';
 import { fail, type Node } from '#src/admin/storage/node.ts';
-import { type Step, settled } from '#src/admin/storage/plan.ts';
+import { applicable, type Step, settled } from '#src/admin/storage/plan.ts';
 import { applyEdit, checkEdit, type Edit, shutdownStep } from '#src/admin/storage/services.ts';
 import { sameJson } from '#src/base/json.ts';
 import { listed } from '#src/conditions/format.ts';
@@ -261,23 +261,14 @@ export async function planRollback(
     beforeCopy: isHeld && !sameJson(earlier, holder) ? [renew] : [],
     steps: [save, ...(isHeld ? [] : steps)],
     service: { id, check, add: (disks) => applyEdit(inventory, `${name} was restored`, release(disks)) },
-    warnings: [
-      ...(snapshots.length === 0
-        ? []
-        : [
-            `The snapshots of ${name} are removed from libvirt: ${listed(snapshots)}. Their data stays in the present images, and their metadata is saved in ${archive}.`,
-          ]),
-      ...(checkpoints.length === 0
-        ? []
-        : [
-            `The checkpoints of ${name} are removed from libvirt: ${listed(checkpoints)}. A program that uses them for incremental backups must make a full backup next.`,
-          ]),
-      ...(affected.length === 0
-        ? []
-        : [
-            `${listed(affected.map((one) => one.id))} may stop while ${id} is down, and will not be restored.`,
-          ]),
-    ],
+    warnings: applicable([
+      snapshots.length > 0 &&
+        `The snapshots of ${name} are removed from libvirt: ${listed(snapshots)}. Their data stays in the present images, and their metadata is saved in ${archive}.`,
+      checkpoints.length > 0 &&
+        `The checkpoints of ${name} are removed from libvirt: ${listed(checkpoints)}. A program that uses them for incremental backups must make a full backup next.`,
+      affected.length > 0 &&
+        `${listed(affected.map((one) => one.id))} may stop while ${id} is down, and will not be restored.`,
+    ]),
   };
 }
 

@@ -1,6 +1,7 @@
 /** Adapts the service settings in a backup to this cluster. */
 import type { GuestSettings } from '#src/admin/storage/guest-addition.ts';
 import { fail } from '#src/admin/storage/node.ts';
+import { hasDomain } from '#src/admin/storage/scope.ts';
 import { MASK } from '#src/base/secrets/secret-parts.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -59,7 +60,7 @@ export function restoredSettings(
     [...kept, ...Object.entries(overrides)].filter(([, value]) => value !== ''),
   );
   const domain = given.domain ?? assigned ?? stored.domain ?? '';
-  if (domain !== '' && !config.domains.some(({ name }) => name.toLowerCase() === domain.toLowerCase()))
+  if (domain !== '' && !hasDomain(config, domain))
     fail(
       `cluster.xml has no failover domain ${domain}. Add it with picket config edit, select another with --domain, or specify --set domain= for none`,
     );

@@ -1,6 +1,6 @@
 /** The disks that a guest had before it left the cluster, for example on a NAS that outlived its hosts. They are newer than any backup. */
 import type { Layout } from '#src/admin/storage/copies/layout.ts';
-import { type Disk, isIncomplete, RESERVED } from '#src/admin/storage/designs/design.ts';
+import { type Disk, isIncomplete, RESERVED, tagsWith } from '#src/admin/storage/designs/design.ts';
 import { isNamedAfter } from '#src/admin/storage/disk-names.ts';
 import { attachmentsOf, type Inventory, requireDisk, usersOf } from '#src/admin/storage/inventory.ts';
 import { fail } from '#src/admin/storage/node.ts';
@@ -58,7 +58,7 @@ export async function survivingDisks(
 /** A disk that is still reserved has only the data of a backup, because its guest was never added to cluster.xml. */
 function isAbandoned(inventory: Inventory, disk: Disk): boolean {
   const { guests, services } = usersOf(inventory, disk);
-  const isCopy = disk.tags.flat().some((tag) => tag.startsWith(RESERVED));
+  const isCopy = tagsWith(disk, RESERVED).length > 0;
   return guests.length + services.length === 0 && !isIncomplete(disk) && !isCopy;
 }
 

@@ -8,7 +8,7 @@ import {
   takeInventory,
 } from '#src/admin/storage/inventory.ts';
 import { type Cluster, fail, namesOf } from '#src/admin/storage/node.ts';
-import { type Plan, type Step, success } from '#src/admin/storage/plan.ts';
+import { applicable, type Plan, type Step, success } from '#src/admin/storage/plan.ts';
 import { diskId, type SnapshotRecord, storeSnapshot } from '#src/admin/storage/snapshot-record.ts';
 import { listed } from '#src/conditions/format.ts';
 import { idleService, idleSteps } from './idle-service.ts';
@@ -75,14 +75,12 @@ export async function planSnapshotDelete(cluster: Cluster, name: string, keepDis
         run: () => storeSnapshot(inventory, name, undefined),
       },
     ],
-    warnings: [
+    warnings: applicable([
       ...doomed.map(deletionWarning),
-      ...(inactive.wasUsed && doomed.length > 0
-        ? [
-            `The ${doomed.length === 1 ? 'disk' : 'disks'} ${namesOf(doomed)} ${doomed.length === 1 ? 'has' : 'have'} the only copy of what the guest ${name} wrote ${isReverted ? `between ${time} and its revert` : 'while it was reverted'}.`,
-          ]
-        : []),
-    ],
+      inactive.wasUsed &&
+        doomed.length > 0 &&
+        `The ${doomed.length === 1 ? 'disk' : 'disks'} ${namesOf(doomed)} ${doomed.length === 1 ? 'has' : 'have'} the only copy of what the guest ${name} wrote ${isReverted ? `between ${time} and its revert` : 'while it was reverted'}.`,
+    ]),
     ...(doomed.length > 0 && { destroys: name }),
     result: () => ({
       ok: true,

@@ -16,7 +16,7 @@ import { defineGuest, type GuestSettings, planAddition, undefineGuest } from '..
 import { type GuestDisks, planDisks } from '../guest-disks.ts';
 import type { Inventory } from '../inventory.ts';
 import { type Cluster, fail, type Node, namesOf } from '../node.ts';
-import { onEach, type Plan, type Report, type Step, settled } from '../plan.ts';
+import { applicable, onEach, type Plan, type Report, type Step, settled } from '../plan.ts';
 import { localNodesIn, nodesIn, type Placement } from '../scope.ts';
 import { rewritten, withDisks, withoutAttributes, withoutDiscard, withoutDisks } from './definition.ts';
 import {
@@ -214,16 +214,14 @@ export function withoutConflicts(
 
 function missingState(domain: XmlNode, files: FirmwareFiles): readonly string[] {
   const { nvram, tpm } = firmwarePathsOf(domain);
-  return [
-    ...(nvram !== undefined && files.nvram === undefined
-      ? ['No UEFI variables were found, so the guest starts with the default boot entries.']
-      : []),
-    ...(tpm !== undefined && files.tpm.size === 0
-      ? [
-          'No TPM state was found, so the guest gets a new TPM. An encrypted disk may require its recovery key.',
-        ]
-      : []),
-  ];
+  return applicable([
+    nvram !== undefined &&
+      files.nvram === undefined &&
+      'No UEFI variables were found, so the guest starts with the default boot entries.',
+    tpm !== undefined &&
+      files.tpm.size === 0 &&
+      'No TPM state was found, so the guest gets a new TPM. An encrypted disk may require its recovery key.',
+  ]);
 }
 
 /** A node that has returned since the plan was made may still have the guest's previous definition and firmware state. */

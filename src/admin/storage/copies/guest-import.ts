@@ -9,7 +9,7 @@ import { COMMON, offerCommonCpu, withCpu } from '../guest-cpu.ts';
 import { mediaDirectory } from '../guest-media.ts';
 import { attachmentsOf, type Inventory, requireAllPools, takeInventory, usersOf } from '../inventory.ts';
 import { type Cluster, fail, namesOf } from '../node.ts';
-import type { IfNeeded, Plan, Step } from '../plan.ts';
+import { applicable, type IfNeeded, type Plan, type Step } from '../plan.ts';
 import { planRepetition } from '../repeated-guest.ts';
 import { nodesIn, type Placement, placed } from '../scope.ts';
 import type { Guest } from '../tools/libvirt.ts';
@@ -138,17 +138,15 @@ export async function planGuestImport(
     remedy: `To change the definition, ${file === undefined && originals.length > 0 ? `run: virsh edit ${name}` : `edit ${file === undefined ? saved : source}`}`,
     beforeCopy: isDefined ? [] : [...stale.steps, hold],
     afterCopy: isDefined ? [] : [verify],
-    warnings: [
-      ...(file === undefined && originals.length === 0
-        ? [`${name} is imported from its saved definition, ${saved}.`]
-        : []),
+    warnings: applicable([
+      file === undefined &&
+        originals.length === 0 &&
+        `${name} is imported from its saved definition, ${saved}.`,
       ...(cpu === undefined ? offerCommonCpu(domain) : []),
-      ...(cpu === COMMON && absent.length > 0
-        ? [`The CPU model was selected without ${namesOf(absent)}.`]
-        : []),
+      cpu === COMMON && absent.length > 0 && `The CPU model was selected without ${namesOf(absent)}.`,
       ...left.map(({ target, source: path }) => `Disk ${target} is not copied, and remains on ${path}.`),
       `If the import does not finish, repeat it, or return to the original guest with: virsh define ${saved}`,
-    ],
+    ]),
     notes: [
       `The originals on ${local.name} are unchanged, and no longer used: ${paths}`,
       `To return to them, without the writes since the import, run on ${local.name}: picket guest remove ${name}; virsh define ${saved}`,

@@ -3,9 +3,10 @@ import { parseJson } from '#src/base/json.ts';
 import { find, type XmlNode } from '#src/base/xml/tree.ts';
 import { diskOf, isShareable } from '#src/libvirt/domain-xml.ts';
 import { SHARED } from '#src/libvirt/image-locks.ts';
+import type { ImageInfo } from '../guest-media.ts';
 import { compareImage, convertImage } from '../images/convert.ts';
 import type { Inventory } from '../inventory.ts';
-import { fail, fileSystemAt, type Node, namesOf, UNLIMITED } from '../node.ts';
+import { fail, fileSystemAt, type Node, namesOf, realPaths, UNLIMITED } from '../node.ts';
 import { pathOf } from '../tools/libvirt.ts';
 import { groupOn } from '../tools/lvm.ts';
 import type { SourceDisk } from './layout.ts';
@@ -13,13 +14,6 @@ import type { SourceDisk } from './layout.ts';
 export interface OriginalDisk extends SourceDisk {
   /** The image and its backing files, with links resolved. */
   readonly chain: readonly string[];
-}
-
-interface Layer {
-  readonly filename?: string;
-  readonly format?: string;
-  readonly 'virtual-size'?: number;
-  readonly encrypted?: boolean;
 }
 
 /** A copy of a shared disk or of a LUN would no longer be the device that the guest expects. */
@@ -49,12 +43,13 @@ export async function inspectOriginal(inventory: Inventory, disk: XmlNode): Prom
     source,
   ]);
   const layers = [
-    parseJson<Layer | Layer[]>(text) ?? fail(`cannot parse the output of qemu-img info for ${source}`),
+    parseJson<ImageInfo | ImageInfo[]>(text) ??
+      fail(`cannot parse the output of qemu-img info for ${source}`),
   ].flat();
   const size = layers[0]?.['virtual-size'] || fail(`disk ${target}: ${source} is empty`);
   const flatten = `Convert it to a plain image with qemu-img convert, and change disk ${target} to that image`;
   if (layers.some(({ encrypted }) => encrypted)) fail(`disk ${target}: ${source} is encrypted. ${flatten}`);
-  const chain = await resolved(
+  const chain = await realPaths(
     local,
     layers.map(({ filename = source }) => filename),
   );
@@ -66,7 +61,7 @@ export async function inspectOriginal(inventory: Inventory, disk: XmlNode): Prom
     if (index === 0) continue;
     // libvirt prefers the definition to the header of the image, and qemu-img reads only the header.
     const path = await sourceOf(local, layer);
-    const [declared] = path === '' ? [] : await resolved(local, [path]);
+    const [declared] = path === '' ? [] : await realPaths(local, [path]);
     if (declared !== chain[index] || find(layer, 'format')[0]?.attributes['type'] !== layers[index]?.format)
       fail(
         `disk ${target}: the definition has the backing file ${path || 'none'}, but the header of ${chain[index - 1]} has ${chain[index] ?? 'none'}, or another format. Correct the header with qemu-img rebase -u, or remove <backingStore>`,
@@ -101,10 +96,6 @@ function declaredLayers(layer: XmlNode): readonly XmlNode[] {
 async function sourceOf(node: Node, layer: XmlNode): Promise<string> {
   const [source] = find(layer, 'source');
   return source === undefined ? '' : pathOf(node, source);
-}
-
-async function resolved(node: Node, paths: readonly string[]): Promise<readonly string[]> {
-  return (await node.run(['realpath', '-mz', '--', ...paths])).split('\0').slice(0, -1);
 }
 
 /** QEMU's locks do not protect a raw image from readers, or any image from other nodes. */

@@ -1,7 +1,7 @@
 /** Disks that are logical volumes in a shared volume group. */
 import type { ResourceConfig } from '#src/config/model.ts';
 import type { Node } from '../node.ts';
-import { onEach, type Step, settled } from '../plan.ts';
+import { nodesWhere, onEach, type Step } from '../plan.ts';
 import {
   createVolume,
   type Group,
@@ -12,6 +12,7 @@ import {
   requireSpace,
   tagVolume,
   type Volume,
+  volumeSize,
 } from '../tools/lvm.ts';
 import { sizeText } from '../values.ts';
 import { planExtension, temporaryName } from '../zeroed-extents.ts';
@@ -89,8 +90,9 @@ function poolOf(survey: Survey, group: SharedGroup): Pool {
 
 /** The guest may have moved since the plan was made. */
 async function activeNow(nodes: readonly Node[], id: string): Promise<readonly Node[]> {
-  const volumes = await settled(nodes.map(readVolumes));
-  return nodes.filter((_, index) => volumes[index]?.some((one) => one.id === id && one.isActive));
+  return nodesWhere(nodes, async (node) =>
+    (await readVolumes(node)).some((one) => one.id === id && one.isActive),
+  );
 }
 
 async function extension(
@@ -133,7 +135,7 @@ function diskOf(survey: Survey, group: SharedGroup, volume: Volume): Disk {
       ['clvm', 'lvm'].includes(resource.type) &&
       groupOf(resource) === group.name &&
       resource.attributes['lv_name'] === name,
-    currentSize: async (node) => Number(await node.run(['blockdev', '--getsize64', `/dev/${id}`])),
+    currentSize: (node) => volumeSize(node, id),
     setWritable: (isWritable) => local.run(['lvm', 'lvchange', '--activate', isWritable ? 'ey' : 'n', id]),
     async growth(wanted) {
       requireNoSnapshots(local, volume);

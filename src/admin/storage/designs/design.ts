@@ -104,6 +104,11 @@ export function hasTag({ tags }: Pick<Disk, 'tags'>, tag: string): boolean {
   return tags.length > 0 && tags.every((part) => part.includes(tag));
 }
 
+/** The distinct tags with that prefix on any part of the disk. */
+export function tagsWith({ tags }: Pick<Disk, 'tags'>, prefix: string): readonly string[] {
+  return [...new Set(tags.flat().filter((tag) => tag.startsWith(prefix)))];
+}
+
 /** Whether the disk is left over from an interrupted creation or removal. */
 export function isIncomplete(disk: Pick<Disk, 'tags'>): boolean {
   return hasTag(disk, OWNED) && disk.tags.flat().includes(INCOMPLETE);

@@ -22,6 +22,7 @@ import {
   type Resource,
   replicationProblem,
   servicesOf,
+  withCurrentStatus,
 } from './replicas.ts';
 
 /** A copy whose volume is already large enough has no extension. */
@@ -178,9 +179,7 @@ async function recordSize(copy: Copy): Promise<void> {
 }
 
 async function currentSource(cluster: Cluster, resource: Resource): Promise<Copy> {
-  const copies = await settled(
-    resource.copies.map(async (copy) => ({ ...copy, status: await statusOf(copy, resource.name) })),
-  );
+  const copies = await withCurrentStatus(resource.copies, resource.name);
   return findSource(cluster, { ...resource, copies });
 }
 

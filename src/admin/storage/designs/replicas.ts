@@ -4,8 +4,8 @@ import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { type DrbdDefinition, type DrbdVolume, hasCopy } from '#src/drbd/definitions.ts';
 import { DISK_BUSY, describeHolders } from '#src/drbd/holders.ts';
 import { type Cluster, fail, type Node } from '../node.ts';
-import { onEach, type Step, waitFor } from '../plan.ts';
-import { copyProblem, hostOf } from '../tools/drbd.ts';
+import { onEach, type Step, settled, waitFor } from '../plan.ts';
+import { copyProblem, hostOf, statusOf } from '../tools/drbd.ts';
 import type { Volume } from '../tools/lvm.ts';
 import { type SurveyedNode, servicesWith } from './design.ts';
 
@@ -72,6 +72,10 @@ export function servicesOf({ config }: Cluster, name: string): readonly ServiceC
 
 export function minorsOf({ parts }: Copy): readonly number[] {
   return parts.map(({ minor }) => minor);
+}
+
+export function withCurrentStatus(copies: readonly Copy[], name: string): Promise<readonly Copy[]> {
+  return settled(copies.map(async (copy) => ({ ...copy, status: await statusOf(copy, name) })));
 }
 
 /** Describes the worst copy, or returns undefined if all copies are connected and up to date. */

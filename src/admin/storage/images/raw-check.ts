@@ -1,5 +1,6 @@
 /** qemu-img treats every unknown file as a raw disk, so a raw image must be recognized by its content. */
 import { fail, UNLIMITED } from '../node.ts';
+import { signaturesOf } from '../tools/block-devices.ts';
 import { type ImageFile, requireSize } from './image-file.ts';
 import { hasMagic, layoutOf } from './raw-layout.ts';
 import { requireNotVmware } from './vmware.ts';
@@ -31,7 +32,7 @@ export async function requireRawImage(file: ImageFile): Promise<void> {
       `${path} is a text file, not an image. If it describes a guest, specify the disk file that it names. If it is a web page, check the URL and download the image again`,
     );
   // libblkid detects many more kinds of content, such as LVM, ZFS and UDF.
-  if (/\S/.test(await node.run(['wipefs', '--no-act', '--noheadings', '--output', 'TYPE', path]))) return;
+  if ((await signaturesOf(node, path)).length > 0) return;
   const isBlank =
     (await node.attempt(['cmp', '-s', '-n', String(size), path, '/dev/zero'], UNLIMITED)).code === 0;
   // A download manager allocates the whole file before it has received any data.

@@ -3,7 +3,7 @@ import { find, readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { guestNames } from '#src/libvirt/stand-in-name.ts';
-import type { Node } from '../node.ts';
+import { type Node, realPaths } from '../node.ts';
 
 export interface Guest {
   readonly name: string;
@@ -28,11 +28,14 @@ interface GuestDisk {
 /** libvirt has five workers when it is idle, and picketd's requests must not wait. */
 const CONCURRENT = 4;
 
+/** Without options, only the running guests are listed. */
+export async function listGuests(node: Node, ...options: readonly string[]): Promise<readonly string[]> {
+  return guestNames((await node.runIfInstalled(['virsh', 'list', '--name', ...options])) ?? '');
+}
+
 export async function readGuests(node: Node, config: ClusterConfig): Promise<readonly Guest[]> {
-  const list = async (...options: readonly string[]): Promise<readonly string[]> =>
-    guestNames((await node.runIfInstalled(['virsh', 'list', '--name', ...options])) ?? '');
-  const names = await list('--all');
-  const running = names.length === 0 ? [] : await list();
+  const names = await listGuests(node, '--all');
+  const running = names.length === 0 ? [] : await listGuests(node);
   const guests: Guest[] = [];
   async function read(name: string): Promise<Guest> {
     const isRunning = running.includes(name);
@@ -69,7 +72,7 @@ async function disksOf(node: Node, xml: string, isAttached: boolean): Promise<re
     if (written.length === 0) continue;
     const format = find(disk, 'driver')[0]?.attributes['type'] ?? 'raw';
     if (format === 'qcow2' && !isAttached) written.push(...(await backingFiles(node, written[0] ?? '')));
-    const resolved = (await node.run(['realpath', '-mz', '--', ...written])).split('\0').slice(0, -1);
+    const resolved = await realPaths(node, written);
     disks.push({
       target: find(disk, 'target')[0]?.attributes['dev'] ?? '',
       format,
