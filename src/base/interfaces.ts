@@ -24,10 +24,15 @@ export async function listInterfaces(
   run: (command: Pick<Command, 'file' | 'args' | 'outputLimit' | 'childless'>) => ReturnType<Commands['run']>,
   namespace?: string,
 ): Promise<Interfaces | undefined> {
-  const args = [...(namespace === undefined ? [] : ['-netns', namespace]), ...LIST_ADDRESSES];
-  const outcome = await run({ file: 'ip', args, outputLimit: 16 * OUTPUT_LIMIT, childless: true });
-  const found = outcome.kind === 'exited' && outcome.code === 0 ? parseInterfaces(outcome.stdout) : [];
-  return found.length === 0 ? undefined : found;
+  // Some versions of iproute2 print the details of a tunnel as invalid JSON, which must not fail the stop of an address.
+  for (const list of [LIST_ADDRESSES, LIST_ADDRESSES.filter((one) => one !== '-details')]) {
+    const args = [...(namespace === undefined ? [] : ['-netns', namespace]), ...list];
+    const outcome = await run({ file: 'ip', args, outputLimit: 16 * OUTPUT_LIMIT, childless: true });
+    if (outcome.kind !== 'exited' || outcome.code !== 0) break;
+    const found = parseInterfaces(outcome.stdout);
+    if (found.length > 0) return found;
+  }
+  return undefined;
 }
 
 export function parseInterfaces(json: string): Interfaces {

@@ -2,9 +2,9 @@
 
 /** The daemon's model of the interfaces, which follows the kernel's events. No method blocks or rejects. */
 export interface HostNetwork {
-  /** The latest reading. Undefined before the first one, and while the readings fail or hang. */
+  /** The latest reading. Undefined before the first one, and after one has failed or timed out. */
   current(): Interfaces | undefined;
-  /** Resolves when the reading is at most 250 ms old, or after waiting that long. */
+  /** Resolves when the reading is at most 250 ms old, or after waiting that long. `carrier` then comes from sysfs. */
   refresh(): Promise<void>;
   /** The listener is called whenever the result of `current` has changed. */
   onChange(listener: () => void): void;

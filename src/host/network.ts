@@ -6,7 +6,15 @@ import { BlockList } from 'node:net';
 import { carrierFault, findInterface } from '#src/base/carrier.ts';
 import { listInterfaces } from '#src/base/interfaces.ts';
 import { sameJson } from '#src/base/json.ts';
-import type { Host, Interface, InterfaceAddress, Interfaces, Millis } from '#src/base/ports.ts';
+import {
+  type Host,
+  type Interface,
+  type InterfaceAddress,
+  type Interfaces,
+  type Millis,
+  readTextOrEmpty,
+  waitAtMost,
+} from '#src/base/ports.ts';
 import { USUAL_PATH } from '#src/base/usual-path.ts';
 import { createChanges } from '#src/cluster/base/changes.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
@@ -20,6 +28,7 @@ const INTERVAL_MS: Millis = 30_000;
  */
 const SHORTEST_MS: Millis = 1_000;
 const FRESH_MS: Millis = 250;
+const CARRIERS_MS: Millis = 100;
 const TIMEOUT_MS: Millis = 5_000;
 const IP = { env: { PATH: USUAL_PATH }, timeout: TIMEOUT_MS, series: 'ip address' };
 
@@ -27,8 +36,12 @@ export function createHostNetwork(
   {
     clock,
     commands,
+    files,
     log,
-  }: Pick<Host, 'clock' | 'log'> & { readonly commands: Pick<Host['commands'], 'run'> },
+  }: Pick<Host, 'clock' | 'log'> & {
+    readonly commands: Pick<Host['commands'], 'run'>;
+    readonly files: Pick<Host['files'], 'read'>;
+  },
   followEvents = followNetworkEvents,
 ): Host['network'] {
   const listeners: (() => void)[] = [];
@@ -37,6 +50,8 @@ export function createHostNetwork(
   /** The interface of each address. It keeps its former addresses, because they may be removed when it loses carrier. */
   const owners = new Map<string, Interface & { readonly hasCarrier: boolean }>();
   let current: Interfaces | undefined;
+  let lastFound: Interfaces = [];
+  let readingCarriers: Promise<void> | undefined;
   let discardEvents: (() => void) | undefined;
   let beganAt: Millis = -Infinity;
   let isReading = false;
@@ -47,16 +62,34 @@ export function createHostNetwork(
     [beganAt, isReading] = [clock.now(), true];
     const next = await listInterfaces((ip) => commands.run({ ...ip, ...IP }));
     if (next === undefined && !hasFailed)
-      log.warn({}, 'cannot list the network interfaces with `ip address`; their carrier is unknown');
+      log.warn({}, 'cannot list the network interfaces with `ip address`');
     [hasFailed, isReading] = [next === undefined, false];
+    lastFound = next ?? lastFound;
+    if (next !== undefined) updateOwners(next);
     if (!sameJson(next, current)) {
       current = next;
-      if (next !== undefined) updateOwners(next);
       for (const listener of listeners) listener();
     }
     finished.wake();
     if (hasFailed) return TIMEOUT_MS;
     return discardEvents === undefined ? SHORTEST_MS : INTERVAL_MS;
+  }
+
+  /** The fence race needs the carriers even while no process can start. One read at a time leaves the thread pool usable. */
+  async function readCarriers(): Promise<void> {
+    const before = lastFound;
+    const all: Interface[] = [];
+    for (const one of before) {
+      const text =
+        one.kind === 'tun' ? '' : await readTextOrEmpty(files, `/sys/class/net/${one.name}/carrier`);
+      const flags = [
+        ...one.flags.filter((flag) => flag !== 'LOWER_UP'),
+        ...(text === '1\n' ? ['LOWER_UP'] : []),
+      ];
+      all.push(text === '' ? one : { ...one, flags });
+    }
+    if (lastFound === before) updateOwners(all);
+    readingCarriers = undefined;
   }
 
   function updateOwners(all: Interfaces): void {
@@ -81,10 +114,12 @@ export function createHostNetwork(
       const isOld = clock.now() - beganAt >= FRESH_MS;
       if (isOld) loop.wake();
       if (isOld || isReading) await finished.next(FRESH_MS);
+      if (!isReading && !hasFailed) return;
+      readingCarriers ??= Promise.resolve().then(readCarriers);
+      await waitAtMost(clock, CARRIERS_MS, readingCarriers);
     },
     onChange: (listener) => void listeners.push(listener),
     carrier(address) {
-      if (current === undefined) return undefined;
       if (owners.has(address)) return owners.get(address)?.hasCarrier;
       // A service address that is active on a peer would be cut off here if its network has no carrier.
       const near = [...owners.values()].filter(({ addresses }) => addresses.some(isInNetwork(address)));

@@ -50,7 +50,7 @@ export function createHost(options: HostOptions): Host {
     files: runDirectory === undefined ? files : memoryFiles(files, runDirectory),
     log,
     kernel: createKernel(options),
-    network: createHostNetwork({ clock, commands, log }),
+    network: createHostNetwork({ clock, commands, files, log }),
     https: createHttps(files),
     lockManager: createLockManager(commands),
     watchdogs: {

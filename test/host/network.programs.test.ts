@@ -7,13 +7,14 @@ const PRELUDE = `
   import { NO_LOG } from '#src/base/ports.ts';
   import { createClock } from '#src/host/clock.ts';
   import { createCommands } from '#src/host/commands.ts';
+  import { createFiles } from '#src/host/files.ts';
   import { createHostNetwork } from '#src/host/network.ts';
   const sh = (line, input) => execSync(line, { input });
   sh('ip link add a0 up type veth peer name b0; ip link set b0 up; ip address add 10.99.0.1/24 dev a0');
   // Without the periodic reading, only an event can change the model.
   const real = createClock();
   const clock = { ...real, aligned: (period, fn) => real.aligned(period < 5_000 ? period : 600_000, fn) };
-  const network = createHostNetwork({ clock, commands: createCommands(), log: NO_LOG });
+  const network = createHostNetwork({ clock, commands: createCommands(), files: createFiles(), log: NO_LOG });
   const until = (test) => new Promise((done) => (test() ? done() : network.onChange(() => test() && done())));
   network.start();
   await until(() => network.carrier('10.99.0.1'));`;

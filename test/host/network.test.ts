@@ -1,7 +1,7 @@
 /** The model of the network interfaces, with lost events and a source that hangs. */
 import { setImmediate as settled } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { type CommandOutcome, NO_LOG, pause } from '#src/base/ports.ts';
+import { type Command, type CommandOutcome, NO_LOG, pause } from '#src/base/ports.ts';
 import { createHostNetwork } from '#src/host/network.ts';
 import { manualClock } from './manual-clock.ts';
 
@@ -9,15 +9,24 @@ const OWN = '10.0.0.1';
 
 async function started(hasEvents = true) {
   const clock = manualClock();
-  const host = { hasCarrier: true, hasAddress: true, hangs: false, readings: 0, event: (): void => {} };
-  async function run({ timeout }: { readonly timeout: number }): Promise<CommandOutcome> {
+  const host = {
+    hasCarrier: true,
+    hasAddress: true,
+    hangs: false,
+    hasTunnel: false,
+    readings: 0,
+    event: (): void => {},
+  };
+  async function run({ timeout, args }: Command): Promise<CommandOutcome> {
     host.readings += 1;
     if (host.hangs) return pause(clock, timeout).then(() => ({ kind: 'timed-out', stdout: '', stderr: '' }));
     const flags = host.hasCarrier ? ['UP', 'LOWER_UP'] : ['UP'];
     const eth0 = { ifname: 'eth0', flags, addr_info: host.hasAddress ? [{ local: OWN, prefixlen: 24 }] : [] };
-    return { kind: 'exited', code: 0, stdout: JSON.stringify([eth0]), stderr: '' };
+    const garbage = host.hasTunnel && args.includes('-details') ? 'fan-map ' : '';
+    return { kind: 'exited', code: 0, stdout: garbage + JSON.stringify([eth0]), stderr: '' };
   }
-  const network = createHostNetwork({ clock, commands: { run }, log: NO_LOG }, (changed) => {
+  const files = { read: async () => Buffer.from(host.hasCarrier ? '1\n' : '0\n') };
+  const network = createHostNetwork({ clock, commands: { run }, files, log: NO_LOG }, (changed) => {
     host.event = changed;
     return hasEvents ? () => {} : undefined;
   });
@@ -62,18 +71,28 @@ test('a decision does not depend on an event', async () => {
   expect(await seen).toBe(false);
 });
 
-test('a reading that hangs delays a decision by 250 ms, and makes the carrier unknown until it works', async () => {
+test('a reading that hangs delays a decision by 250 ms, which still finds a lost carrier', async () => {
   const { network, host, pass } = await started();
   await pass(1_000);
   host.hangs = true;
+  host.hasCarrier = false;
   const refreshed = network.refresh();
   await pass(250);
   await refreshed;
+  expect(network.carrier(OWN)).toBe(false);
   await pass(5_000);
-  expect([network.current(), network.carrier(OWN)]).toEqual([undefined, undefined]);
+  expect([network.current(), network.carrier(OWN)]).toEqual([undefined, false]);
   host.hangs = false;
+  host.hasCarrier = true;
   await pass(5_000);
   expect(network.carrier(OWN)).toBe(true);
+});
+
+test('invalid details of one interface do not hide the others', async () => {
+  const { network, host, pass } = await started();
+  Object.assign(host, { hasTunnel: true, hasCarrier: false });
+  await pass(1_000, host.event);
+  expect(network.current()).toMatchObject([{ name: 'eth0', flags: ['UP'] }]);
 });
 
 test('an unplugged interface is found by an address in its network, or by one that it has lost', async () => {

@@ -100,16 +100,19 @@ export function createBridgePorts(deps: NodeContext & GuardDeps, networks: Guest
     if (network.current() === undefined) return undefined;
     const guests = deps.config().onNetworkLoss === 'ignore' ? [] : networks.known().filter(runsHere);
     const found: Condition[] = [];
+    let next: NextRound;
     for (const guest of guests) {
       for (const { network: bridge, port } of guest.interfaces) {
         if (port === undefined || !isDetached(port)) continue;
+        // A port that is detached again before the next reading causes no change of the model.
+        next = RETRY_MS;
         const cause = await repair(guest, { bridge, port });
         const facts = { service: guest.service, node: deps.nodeName(deps.self), bridge };
         if (cause !== undefined) found.push(condition('guest.detached', { ...facts, cause }));
       }
     }
     warnings = found;
-    return found.length === 0 ? undefined : RETRY_MS;
+    return next;
   }
 
   return {
