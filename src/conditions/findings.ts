@@ -18,6 +18,8 @@ export interface Finding extends Fault {
   readonly isUnreplicated?: boolean;
   /** For any other finding that a pulled cable may explain. `effect` then replaces its text and its remedy. */
   readonly symptom?: Symptom | undefined;
+  /** The `cause` of the condition that this finding shows. */
+  readonly raisedFor?: string | undefined;
 }
 
 export type Symptom = { readonly effect?: string } & (

@@ -70,6 +70,11 @@ export function createGuestFiles(
     directory.checked = { time, events };
     // libvirt replaces a file by renaming a new one, which changes the directory.
     const isLost = time !== checked?.time && (!wasWatched || directory.events === checked?.events);
+    // A file system may have been mounted over the directory that is being watched.
+    if (isLost && wasWatched) {
+      directory.unwatch?.();
+      Object.assign(directory, { unwatch: undefined, isWatched: false });
+    }
     if (isLost || directory.isWatched !== wasWatched) changed();
   }
 

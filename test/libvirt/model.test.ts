@@ -74,6 +74,16 @@ test.each([
   expect(memoryOf()).toBe(2);
 });
 
+test('a watch that has missed a change is replaced', async () => {
+  const { watches, write } = await host();
+  const dead = { changed() {}, ended() {} };
+  watches.set(STORED, dead);
+  await pass(1);
+  write(STORED, 'g1.xml');
+  await pass(32_000);
+  expect([watches.has(STORED), watches.get(STORED) === dead]).toEqual([true, false]);
+});
+
 test.each([
   ['replaced', true, 0],
   ['replaced', true, 100_000],

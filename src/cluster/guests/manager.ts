@@ -290,8 +290,14 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     const uris = await Promise.all(
       guests.values().map(({ resource }) => libvirtUri(ports, resource.attributes)),
     );
-    const qemu = uris.includes(QEMU_URI) ? await libvirtOf(ports, { hypervisor: 'qemu' }) : undefined;
-    if (followed === guests) model.follow(qemu, new Set(uris).size === 1);
+    // Another spelling of the URI, such as qemu+unix:///system, has the same files.
+    const uri = uris.find((one) => one.startsWith('qemu'));
+    const qemu = uri === undefined ? undefined : await libvirtOf(ports, { hypervisor_uri: uri });
+    if (followed === guests)
+      model.follow(
+        qemu,
+        uris.every((one) => one === QEMU_URI),
+      );
     libvirtChecks.wake();
   }
 

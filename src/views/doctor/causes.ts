@@ -4,10 +4,14 @@ import { hasCode } from '#src/conditions/catalog.ts';
 import type { Finding } from '#src/conditions/findings.ts';
 import { HOST_FAULTS } from '#src/conditions/host-faults.ts';
 
+/** The warning about a part outlasts its fault, so it explains only the checks that need that part. */
+const CHECKING = ['reporter', 'diagnostics', 'trials', 'migrations'];
+
 /** A failed reporting feature replaces the checks that its node could not run. */
 export function withoutPreventedChecks(findings: readonly Finding[]): readonly Finding[] {
   const prevents = (fault: Finding, check: Finding): boolean =>
-    hasCode(fault, 'reporting.failed', 'daemon.core-only') &&
+    (hasCode(fault, 'daemon.core-only') ||
+      (hasCode(fault, 'reporting.failed') && CHECKING.includes(fault.resource ?? ''))) &&
     check.unknown === true &&
     check.node === fault.node;
   return findings
@@ -33,8 +37,11 @@ export function oncePerGuestFault(findings: readonly Finding[]): readonly Findin
     if (cause === undefined) return one;
     const similar = findings.filter((other) => other.severity === severity && other.node === node);
     const same = similar.filter((other) => other.cause === cause);
-    const isRaised =
-      stops === 'start' && similar.some((other) => hasCode(other, 'guest.host-unfit', 'guest.image-deleted'));
+    const isRaised = similar.some((other) =>
+      hasCode(other, 'guest.host-unfit')
+        ? other.raisedFor === cause
+        : stops === 'start' && hasCode(other, 'guest.image-deleted'),
+    );
     if (isRaised || same[0] !== one) return [];
     return same.length === 1 ? one : { ...one, text: `${text}; this affects ${same.length} guests` };
   });

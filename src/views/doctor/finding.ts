@@ -34,13 +34,15 @@ export interface Report {
 
 /** Returns the finding that shows a condition. Its code may come from a newer daemon. */
 export function findingOf(one: Condition, more: Partial<Finding> = {}, status?: StatusDocument): Finding {
-  const { code, area, node, text, summary = text, steps } = one;
+  const { code, area, node, resource, cause, text, summary = text, steps } = one;
   const severity = isError(one, status) ? 'error' : 'warning';
   return {
     code,
     area,
     severity,
     node,
+    resource,
+    raisedFor: cause,
     nodes: node === undefined ? [] : [node],
     text: summary,
     steps,
