@@ -76,7 +76,6 @@ function guestAgent(): Agent {
     };
   return {
     type: 'vm',
-    aliases: [],
     attributes: [],
     openAttributes: true,
     timing: {

@@ -3,6 +3,7 @@ import { parseDuration } from '#src/base/duration.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { abridgedOutput } from '#src/base/secrets/abridged-output.ts';
 import { quotedOutput } from '#src/base/secrets/quoted-output.ts';
+import type { Operation } from '#src/config/agent.ts';
 
 export type Attributes = Readonly<Record<string, string>>;
 
@@ -27,4 +28,9 @@ export function variablesOf(text: string | undefined): Attributes {
 export function lastLine(text: string): string {
   const lines = text.split('\n').map((line) => line.trim());
   return quotedOutput(abridgedOutput(lines.findLast((line) => line !== '') ?? '', 300));
+}
+
+export function withAttributes(operation: Operation, changes: Attributes): Operation {
+  const { resource } = operation;
+  return { ...operation, resource: { ...resource, attributes: { ...resource.attributes, ...changes } } };
 }

@@ -20,7 +20,9 @@ export function runProgram(
   operation: Operation,
   file: string,
   args: readonly string[],
+  variables: Readonly<Record<string, string>> = {},
 ): Promise<CommandOutcome> {
   const { ports, timeout, started, cancel } = operation;
-  return ports.commands.run({ file, args, env: agentEnvironment(operation), timeout, started }, cancel);
+  const env = { ...agentEnvironment(operation), ...variables };
+  return ports.commands.run({ file, args, env, timeout, started }, cancel);
 }

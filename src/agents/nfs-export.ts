@@ -4,8 +4,9 @@
  */
 import { HostError, readText } from '#src/base/ports.ts';
 import type { Agent, AgentTiming, MonitorResult, Operation, OperationResult } from '#src/config/agent.ts';
-import { attribute, NFS_LOCK, needless } from './mapped/attribute-kinds.ts';
+import { NAME, NFS_LOCK, needless } from './mapped/attribute-kinds.ts';
 import { EXPORT_FSID, EXPORT_PATH } from './mapped/nfs.ts';
+import { resultOf } from './outcome-messages.ts';
 import { recheck } from './recheck.ts';
 import { stopAfterPicket } from './shutdown-order.ts';
 import { callSystemctl, systemctlReason } from './systemctl.ts';
@@ -23,15 +24,8 @@ const TIMING: AgentTiming = {
 export function createNfsExport(): Agent {
   return {
     type: 'nfsexport',
-    aliases: [],
     primary: 'name',
-    attributes: [
-      attribute('name', { required: true }),
-      EXPORT_PATH,
-      EXPORT_FSID,
-      needless('device'),
-      NFS_LOCK,
-    ],
+    attributes: [NAME, EXPORT_PATH, EXPORT_FSID, needless('device'), NFS_LOCK],
     openAttributes: false,
     timing: TIMING,
     start,
@@ -49,12 +43,10 @@ async function start(operation: Operation): Promise<OperationResult> {
 async function startServer(operation: Operation): Promise<OperationResult> {
   if (await serves(operation)) return { ok: true };
   const outcome = await callSystemctl(operation, ['start', NFS_UNIT]);
-  if (outcome.kind === 'exited' && outcome.code === 0) return { ok: true };
-  return {
-    ok: false,
-    timedOut: outcome.kind === 'timed-out',
-    reason: `cannot start the NFS server: ${systemctlReason(outcome, operation.timeout)}`,
-  };
+  return resultOf(
+    outcome,
+    () => `cannot start the NFS server: ${systemctlReason(outcome, operation.timeout)}`,
+  );
 }
 
 async function monitor(operation: Operation): Promise<MonitorResult> {

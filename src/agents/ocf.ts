@@ -70,7 +70,6 @@ export function createOcfAgent(root: string = OCF_ROOT): Agent {
   const timings = new Map<string, Promise<AgentTiming | undefined>>();
   return {
     type: 'ocf',
-    aliases: [],
     attributes: ATTRIBUTES,
     openAttributes: true,
     disks: ({ attributes }) => ocfDiskUses(attributes),

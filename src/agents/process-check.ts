@@ -4,8 +4,8 @@ import { durationText } from '#src/base/elapsed-time.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
 import type { MonitorResult, Operation, OperationResult } from '#src/config/agent.ts';
 import { variablesOf } from './attributes.ts';
-import { agentEnvironment } from './environment.ts';
-import { explainOutcome, healthOf, lastOutput } from './outcome-messages.ts';
+import { agentEnvironment, runProgram } from './environment.ts';
+import { explainOutcome, failed, healthOf, lastOutput, timedOutResult } from './outcome-messages.ts';
 
 export const CHECK_TIMEOUT_MS = 10_000;
 const CHECK_PAUSE_MS = 100;
@@ -24,13 +24,8 @@ export async function untilHealthy(
   const { clock } = operation.ports;
   const { check } = operation.resource.attributes;
   if (check === undefined) return { ok: true };
-  const late = (why: string): OperationResult => {
-    return {
-      ok: false,
-      timedOut: true,
-      reason: `not healthy within ${durationText(operation.timeout)}: ${why}`,
-    };
-  };
+  const late = (why: string): OperationResult =>
+    timedOutResult(`not healthy within ${durationText(operation.timeout)}: ${why}`);
   for (let attempt = 0; ; attempt++) {
     const left = end - clock.now();
     const { status, reason: why } = await runCheck(
@@ -39,9 +34,8 @@ export async function untilHealthy(
       Math.min(CHECK_TIMEOUT_MS, Math.max(left, 1)),
     );
     if (status === 'running') return { ok: true };
-    if (operation.cancel.aborted) return { ok: false, timedOut: false, reason: 'canceled' };
-    if (!isAlive())
-      return { ok: false, timedOut: false, reason: `the program exited during startup; ${why}` };
+    if (operation.cancel.aborted) return failed('canceled');
+    if (!isAlive()) return failed(`the program exited during startup; ${why}`);
     const wait = backoff(CHECK_PAUSE_MS, 1_000, attempt);
     if (end - clock.now() <= wait) return late(why);
     await pause(clock, wait, operation.cancel);
@@ -51,17 +45,15 @@ export async function untilHealthy(
 }
 
 export async function runCheck(operation: Operation, check: string, timeout: Millis): Promise<MonitorResult> {
-  const { cwd } = operation.resource.attributes;
-  const outcome = await operation.ports.commands.run(
-    {
-      file: '/bin/sh',
-      args: ['-c', cwd === undefined ? check : 'cd -- "$1" && eval "$2"', 'picket-check', cwd ?? '', check],
-      env: processEnvironment(operation),
-      timeout,
-      started: operation.started,
-    },
-    operation.cancel,
-  );
+  const { cwd, env } = operation.resource.attributes;
+  const args = [
+    '-c',
+    cwd === undefined ? check : 'cd -- "$1" && eval "$2"',
+    'picket-check',
+    cwd ?? '',
+    check,
+  ];
+  const outcome = await runProgram({ ...operation, timeout }, '/bin/sh', args, variablesOf(env));
   return healthOf(outcome, () => {
     if (outcome.kind === 'not-started') return `check: ${outcome.reason}`;
     return explainOutcome('check', outcome, timeout, (ended) => {

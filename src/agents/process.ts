@@ -46,7 +46,6 @@ export function createProcessAgent(): Agent {
   const children = new Map<string, Child>();
   return {
     type: 'process',
-    aliases: [],
     attributes: PROCESS_ATTRIBUTES,
     openAttributes: false,
     timing: TIMING,
@@ -97,7 +96,6 @@ async function start(operation: Operation, children: Map<string, Child>): Promis
   if (child.ended === undefined && (await readRecord(operation)) === undefined) {
     // The process may be blocked on its working directory, and could start later while it also runs on another node.
     commands.signalGroup(process, 'SIGKILL');
-    const { cwd } = operation.resource.attributes;
     return failed(
       `the program did not start${cwd === undefined ? '' : `; check that the storage for ${cwd} is responding`}`,
     );

@@ -11,9 +11,7 @@ import { createSystemdAgent } from './systemd.ts';
 import { createVmAgent } from './vm/vm.ts';
 
 export function createRegistry(all: readonly Agent[]): AgentRegistry {
-  const byName = new Map(
-    all.flatMap((agent) => [agent.type, ...agent.aliases].map((name) => [name, agent] as const)),
-  );
+  const byName = new Map(all.map((agent) => [agent.type, agent]));
   return { find: (type) => byName.get(type), types: all.map((agent) => agent.type) };
 }
 

@@ -8,9 +8,9 @@ import type {
   Operation,
   OperationResult,
 } from '#src/config/agent.ts';
-import { agentEnvironment } from './environment.ts';
+import { runProgram } from './environment.ts';
 import { instanceName } from './instance.ts';
-import { attribute, needless } from './mapped/attribute-kinds.ts';
+import { attribute, NAME, SERVICE_NAME } from './mapped/attribute-kinds.ts';
 import { catchHostError, explainOutcome, failed, resultOf } from './outcome-messages.ts';
 import { removeShutdownOrdering, stopAfterPicket } from './shutdown-order.ts';
 import { callSystemctl } from './systemctl.ts';
@@ -25,15 +25,14 @@ const TIMING: AgentTiming = {
 const NOT_INSTALLED = 5;
 
 const ATTRIBUTES: readonly AttributeSpec[] = [
-  attribute('name', { required: true }),
+  NAME,
   attribute('file', { type: 'path', required: true, unique: true }),
-  needless('service_name'),
+  SERVICE_NAME,
 ];
 
 export function createScriptAgent(): Agent {
   return {
     type: 'script',
-    aliases: [],
     primary: 'name',
     attributes: ATTRIBUTES,
     openAttributes: false,
@@ -118,25 +117,15 @@ async function missing(
 
 function call(operation: Operation, action: 'start' | 'stop' | 'status'): Promise<CommandOutcome> {
   const { name } = operation.resource;
-  return operation.ports.commands.run(
-    {
-      file: fileOf(operation),
-      args: [action],
-      env: {
-        ...agentEnvironment(operation),
-        HOME: '/root',
-        // Variables that scripts written for rgmanager read.
-        OCF_RESKEY_name: name,
-        OCF_RESKEY_file: fileOf(operation),
-        OCF_RESKEY_service_name: operation.service.slice(operation.service.indexOf(':') + 1),
-        OCF_RESOURCE_TYPE: 'script',
-        OCF_RESOURCE_INSTANCE: `script:${name}`,
-      },
-      timeout: operation.timeout,
-      started: operation.started,
-    },
-    operation.cancel,
-  );
+  return runProgram(operation, fileOf(operation), [action], {
+    HOME: '/root',
+    // Variables that scripts written for rgmanager read.
+    OCF_RESKEY_name: name,
+    OCF_RESKEY_file: fileOf(operation),
+    OCF_RESKEY_service_name: operation.service.slice(operation.service.indexOf(':') + 1),
+    OCF_RESOURCE_TYPE: 'script',
+    OCF_RESOURCE_INSTANCE: `script:${name}`,
+  });
 }
 
 function reasonOf(operation: Operation, action: string, outcome: CommandOutcome): string {

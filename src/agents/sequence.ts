@@ -6,7 +6,7 @@ export function createSequence(parts: readonly [Agent, ...Agent[]]): Agent {
   const [first] = parts;
   return {
     ...first,
-    start: (operation) => inOrder(parts, 'start', operation),
+    start: (operation) => startAll(parts, operation),
     stop: (operation) => stopAll(parts.toReversed(), operation),
     monitor: async (operation, depth) =>
       combine(await Promise.all(parts.map((part) => part.monitor(operation, depth))), operation),
@@ -15,10 +15,10 @@ export function createSequence(parts: readonly [Agent, ...Agent[]]): Agent {
   };
 }
 
-async function inOrder(parts: readonly Agent[], op: 'start', operation: Operation): Promise<OperationResult> {
+async function startAll(parts: readonly Agent[], operation: Operation): Promise<OperationResult> {
   const end = operation.ports.clock.now() + operation.timeout;
   for (const part of parts) {
-    const result = await part[op](within(operation, end));
+    const result = await part.start(within(operation, end));
     // `unable` means that nothing was started, which can only be true if the first part refused.
     if (!result.ok) return part === parts[0] ? result : { ...result, unable: undefined };
   }

@@ -9,6 +9,7 @@ import type { Interface, InterfaceAddress } from '#src/base/ports.ts';
 import { HostError } from '#src/base/ports.ts';
 import type { Agent, MonitorResult, Operation, OperationResult } from '#src/config/agent.ts';
 import { readInterfaces, runIp } from './interfaces.ts';
+import { ocfAgentName, ocfParameter } from './ocf-disks.ts';
 import { catchHostError, explainOutcome, failed } from './outcome-messages.ts';
 
 interface Served {
@@ -95,9 +96,8 @@ function hostAddressMessage({ ip, on }: Place): string {
 }
 
 function servedBy({ resource: { attributes } }: Operation): Served | undefined {
-  const given = (name: string): string | undefined =>
-    (attributes[`param_${name}`] ?? attributes[name])?.trim() || undefined;
-  const agent = (attributes['agent'] ?? attributes['type'] ?? '').split(':').at(-1) ?? '';
+  const given = (name: string): string | undefined => ocfParameter(attributes, name) || undefined;
+  const agent = ocfAgentName(attributes) ?? '';
   const parameter = Object.hasOwn(ADDRESS_AGENTS, agent) ? ADDRESS_AGENTS[agent] : undefined;
   const ip = canonicalIp((parameter === undefined ? '' : (given(parameter) ?? '')).replace(/\/.*$/, ''));
   // `eth0:label` is the legacy syntax for a label.

@@ -8,8 +8,8 @@ import type {
   Operation,
   OperationResult,
 } from '#src/config/agent.ts';
-import { attribute } from './mapped/attribute-kinds.ts';
-import { catchHostError, failed } from './outcome-messages.ts';
+import { attribute, NAME } from './mapped/attribute-kinds.ts';
+import { catchHostError, failed, resultOf } from './outcome-messages.ts';
 import { removeShutdownOrdering, stopAfterPicket } from './shutdown-order.ts';
 import { callSystemctl, systemctlReason } from './systemctl.ts';
 import {
@@ -42,15 +42,11 @@ const QUERY_AFTER_FAILURE_MS: Millis = 2_000;
 /** How old journal lines without an invocation ID may be to explain a failure that a monitor has found. */
 const RECENT_MS: Millis = 30_000;
 
-const ATTRIBUTES: readonly AttributeSpec[] = [
-  attribute('name', { required: true }),
-  attribute('unit', { unique: true, uniqueKey: fullName }),
-];
+const ATTRIBUTES: readonly AttributeSpec[] = [NAME, attribute('unit', { unique: true, uniqueKey: fullName })];
 
 export function createSystemdAgent(unitOf: (resource: Operation['resource']) => string = ownUnit): Agent {
   return {
     type: 'systemd',
-    aliases: [],
     primary: 'name',
     attributes: ATTRIBUTES,
     openAttributes: false,
@@ -111,10 +107,8 @@ async function start(operation: Operation, unit: string): Promise<OperationResul
 async function startUnit(operation: Operation, unit: string, before: UnitState): Promise<OperationResult> {
   await permitStart(operation, unit);
   const outcome = await callSystemctl(operation, ['start', '--', unit]);
-  if (outcome.kind !== 'exited' || outcome.code !== 0) {
-    const reason = systemctlReason(outcome, operation.timeout);
-    return { ok: false, reason, timedOut: outcome.kind === 'timed-out' };
-  }
+  const started = resultOf(outcome, () => systemctlReason(outcome, operation.timeout));
+  if (!started.ok) return started;
   const state = await (UNCONFIRMED_TYPES.includes(before.Type ?? '') ? settle : show)(operation, unit);
   if (operation.cancel.aborted) return failed('canceled');
   // The start job has succeeded, so a slow query is left to the monitor.

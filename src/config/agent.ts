@@ -9,8 +9,6 @@ import type { LockKind } from '#src/libvirt/image-locks.ts';
 
 export interface Agent {
   readonly type: string;
-  /** Alternative type names in rgmanager configurations. */
-  readonly aliases: readonly string[];
   readonly attributes: readonly AttributeSpec[];
   /** True when attributes beyond `attributes` are passed on (ocf). */
   readonly openAttributes: boolean;
@@ -389,7 +387,7 @@ export interface MonitorResult {
 }
 
 export interface AgentRegistry {
-  /** Returns the agent for a type or alias, or undefined if this release has none. */
+  /** Returns the agent for a type, or undefined if this release has none. */
   find(type: string): Agent | undefined;
   readonly types: readonly string[];
 }

@@ -12,9 +12,8 @@ export const WHOLE_FILE: Place = { at: { line: 1, column: 1 }, path: '/' };
 export function resourcePlaces(cluster: XmlElement, agents: AgentRegistry): PlaceOf {
   const elements = new Map<string, XmlElement>();
   const learn = (element: XmlElement): void => {
-    const agent = agents.find(element.name);
-    const type = agent?.type ?? element.name;
-    const name = element.attributes.get(primaryOf(type, agent))?.value.trim();
+    const type = element.name;
+    const name = element.attributes.get(primaryOf(type, agents.find(type)))?.value.trim();
     const isDefined = name !== undefined && !element.attributes.has('ref');
     if (isDefined && !elements.has(`${type}:${name}`)) elements.set(`${type}:${name}`, element);
     for (const child of element.children) learn(child);

@@ -435,7 +435,6 @@ export function createServiceWorld(
 /** The agent for resources of type `sim`. */
 export const simAgent: Agent = {
   type: 'sim',
-  aliases: [],
   attributes: [],
   openAttributes: true,
   timing: {

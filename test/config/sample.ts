@@ -91,5 +91,5 @@ export function agent(type: string, attributes: readonly AttributeSpec[]): Agent
   const never = (): Promise<never> => Promise.reject(new Error('the check runs no agent'));
   const timing = { startTimeout: 1, stopTimeout: 1, monitors: [] };
   const operations = { start: never, stop: never, monitor: never };
-  return { type, aliases: [], attributes, openAttributes: false, timing, ...operations };
+  return { type, attributes, openAttributes: false, timing, ...operations };
 }

@@ -112,7 +112,6 @@ export function createDrbdAgent(): Agent {
 
   return {
     type: 'drbd',
-    aliases: [],
     attributes: ATTRIBUTES,
     openAttributes: false,
     review: ({ resource }) =>

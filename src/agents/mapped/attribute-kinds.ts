@@ -51,6 +51,8 @@ export function waitAttribute(name: string, stretches: 'start' | 'stop'): Mapped
   });
 }
 
+export const NAME: MappedAttribute = attribute('name', { required: true });
+
 /** rgmanager passes the service name to agents in this attribute. */
 export const SERVICE_NAME: MappedAttribute = needless('service_name');
 

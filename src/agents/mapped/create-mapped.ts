@@ -13,7 +13,6 @@ export function createMapped(table: MappedType, ocf: Agent): Agent {
   const { objection, disks } = ocf;
   return {
     type: table.type,
-    aliases: [],
     primary: table.primary,
     attributes: table.attributes,
     openAttributes: false,

@@ -2,6 +2,7 @@
 import {
   attribute,
   doubtful,
+  NAME,
   needless,
   passed,
   refused,
@@ -11,8 +12,6 @@ import {
 } from './attribute-kinds.ts';
 import { given, type MappedAttribute, type MappedType } from './mapped-type.ts';
 import { joined } from './servers.ts';
-
-const NAME = attribute('name', { required: true });
 
 export const MYSQL: MappedType = {
   type: 'mysql',

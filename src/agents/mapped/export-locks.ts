@@ -2,6 +2,7 @@
  * Extends the OCF agent exportfs. With `unlock_on_stop`, the kernel releases all client locks on the whole file system.
  * Other services may export the same file system, so the locks are released only when its last export stops.
  */
+import { withAttributes } from '#src/agents/attributes.ts';
 import { catchHostError } from '#src/agents/outcome-messages.ts';
 import type { Agent, Operation } from '#src/config/agent.ts';
 import { deviceOf, readMounts } from './mount-table.ts';
@@ -16,9 +17,7 @@ export function preservingLocks(agent: Agent): Agent {
     stop: (operation) =>
       catchHostError(async () => {
         if (!(await isShared(operation))) return agent.stop(operation);
-        const { resource } = operation;
-        const attributes = { ...resource.attributes, unlock_on_stop: 'no' };
-        return agent.stop({ ...operation, resource: { ...resource, attributes } });
+        return agent.stop(withAttributes(operation, { unlock_on_stop: 'no' }));
       }),
   };
 }

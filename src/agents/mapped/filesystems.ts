@@ -7,6 +7,7 @@ import {
   flag,
   ignored,
   isOn,
+  NAME,
   NFS_LOCK,
   passed,
   SELF_FENCE,
@@ -17,8 +18,6 @@ import { isGfs2 } from './gfs2.ts';
 import { given, type MappedAttribute, type MappedType } from './mapped-type.ts';
 
 const AGENT = 'heartbeat:Filesystem';
-
-const NAME = attribute('name', { required: true });
 
 const MOUNTPOINT = passed('mountpoint', 'directory', {
   type: 'path',

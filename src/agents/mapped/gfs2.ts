@@ -5,7 +5,7 @@
 import { runProgram } from '#src/agents/environment.ts';
 import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
 import { isInstanceOn } from '#src/config/services/instances.ts';
-import type { Attributes } from '../attributes.ts';
+import { type Attributes, withAttributes } from '../attributes.ts';
 import { blockDevice } from './block-device.ts';
 import { given } from './mapped-type.ts';
 
@@ -21,11 +21,9 @@ export function mountingGfs2(agent: Agent): Agent {
   return {
     ...agent,
     async start(operation) {
-      const { resource } = operation;
       const why = whyUnlocked(operation) ?? whyNotOurs(operation, await superblock(operation));
       if (why !== undefined) return { ok: false, reason: why, timedOut: false, unable: NOT_CONFIGURED };
-      const attributes = { ...resource.attributes, options: optionsOf(operation) };
-      const result = await agent.start({ ...operation, resource: { ...resource, attributes } });
+      const result = await agent.start(withAttributes(operation, { options: optionsOf(operation) }));
       return result.ok ? result : withJournals(operation, result);
     },
   };

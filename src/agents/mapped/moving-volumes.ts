@@ -6,6 +6,7 @@
 import { runProgram } from '#src/agents/environment.ts';
 import { resultOf } from '#src/agents/outcome-messages.ts';
 import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
+import { withAttributes } from '../attributes.ts';
 import { explainOutcome } from '../outcome-messages.ts';
 import { given } from './mapped-type.ts';
 import { groupOf } from './volumes.ts';
@@ -14,11 +15,7 @@ import { groupOf } from './volumes.ts';
 export function movingVolumes(agent: Agent): Agent {
   return {
     ...agent,
-    share: (operation) => {
-      const { resource } = operation;
-      const attributes = { ...resource.attributes, activation_mode: 'shared' };
-      return agent.start({ ...operation, resource: { ...resource, attributes } });
-    },
+    share: (operation) => agent.start(withAttributes(operation, { activation_mode: 'shared' })),
     lend,
   };
 }

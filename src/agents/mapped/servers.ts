@@ -5,6 +5,7 @@ import {
   attribute,
   doubtful,
   ignored,
+  NAME,
   passed,
   refused,
   SERVICE_NAME,
@@ -12,8 +13,6 @@ import {
   wrong,
 } from './attribute-kinds.ts';
 import { given, type MappedType } from './mapped-type.ts';
-
-const NAME = attribute('name', { required: true });
 
 export const APACHE: MappedType = {
   type: 'apache',

@@ -5,6 +5,7 @@
  * It skips that search for bind mounts. Each stop therefore presents the mount as a bind mount, and this module finds
  * the other mounts by device number.
  */
+import { withAttributes } from '#src/agents/attributes.ts';
 import { runProgram } from '#src/agents/environment.ts';
 import { catchHostError, explainOutcome } from '#src/agents/outcome-messages.ts';
 import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
@@ -49,9 +50,7 @@ export function unmountingOwn(agent: Agent, also: AlsoUnmounts): Agent {
 }
 
 async function unmount(agent: Agent, operation: Operation, mountpoint: string): Promise<OperationResult> {
-  const { resource } = operation;
-  const attributes = { ...resource.attributes, mountpoint, options: 'bind' };
-  const result = await agent.stop({ ...operation, resource: { ...resource, attributes } });
+  const result = await agent.stop(withAttributes(operation, { mountpoint, options: 'bind' }));
   if (!result.ok || !(await isMounted(operation, mountpoint))) return result;
   // The agent treats the path as a pattern, so it misses paths that contain brackets or an asterisk.
   const outcome = await runProgram(operation, 'umount', ['--', mountpoint]);

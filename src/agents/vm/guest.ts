@@ -66,6 +66,15 @@ export async function openGuest(operation: Operation): Promise<Guest> {
   return guest;
 }
 
+/** Returns undefined if the guest is not defined, or if libvirt did not respond. */
+export function observedKind(observation: Observation): DomainKind | undefined {
+  return observation.kind === 'known' ? kindOf(observation.domain) : undefined;
+}
+
+export function isRunning(observation: Observation): boolean {
+  return observedKind(observation) === 'running';
+}
+
 /** Whether this host has the guest itself, running or paused by an operator. */
 export function isHere(observation: Observation): boolean {
   return observation.kind === 'known' && ['running', 'suspended'].includes(kindOf(observation.domain));

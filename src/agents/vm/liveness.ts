@@ -9,8 +9,7 @@ import { readTree } from '#src/base/xml/tree.ts';
 import type { MonitorResult, Operation } from '#src/config/agent.ts';
 import { mayBeFrozen } from './backup.ts';
 import { busyWith } from './busy.ts';
-import { kindOf } from './domain-state.ts';
-import { type Guest, openGuest } from './guest.ts';
+import { type Guest, isRunning, openGuest } from './guest.ts';
 import { networkFault, type Route, routeTo, storageFault } from './host-faults.ts';
 import { type Attempt, type LivenessCheck, livenessCheck, reachGuest } from './liveness-check.ts';
 
@@ -155,9 +154,7 @@ async function countSilence(
   // These queries come last, because a stall may have ended, or a pause begun, during the others.
   const requests = await diskRequests(guest);
   if (requests === undefined) return 'libvirt does not report its disk I/O';
-  const observation = await guest.observe();
-  if (observation.kind !== 'known' || kindOf(observation.domain) !== 'running')
-    return 'its state has changed';
+  if (!isRunning(await guest.observe())) return 'its state has changed';
   history.silence = { duration: requests === silence?.requests ? duration : 0, at, requests };
   return undefined;
 }

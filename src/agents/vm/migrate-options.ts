@@ -3,6 +3,7 @@
  * attribute for or always sets. All other options are reported and not passed to virsh.
  */
 import type { AttributeFinding } from '#src/config/agent.ts';
+import type { Attributes } from '../attributes.ts';
 import { doubtful, wrong } from '../mapped/attribute-kinds.ts';
 
 type Options = ReadonlySet<string>;
@@ -22,13 +23,11 @@ const HONORED: Options = new Set([
 ]);
 
 /** Whether `migrate_options` contains this virsh option. */
-export function asksFor(attributes: Readonly<Record<string, string>>, option: string): boolean {
+export function asksFor(attributes: Attributes, option: string): boolean {
   return optionsOf(attributes).has(option);
 }
 
-export function reviewMigrateOptions(
-  attributes: Readonly<Record<string, string>>,
-): readonly AttributeFinding[] {
+export function reviewMigrateOptions(attributes: Attributes): readonly AttributeFinding[] {
   return [...optionsOf(attributes)]
     .filter((option) => !HONORED.has(option))
     .map((option) => {
@@ -44,7 +43,7 @@ export function reviewMigrateOptions(
 }
 
 /** Options in `migrate_options`, without their values. */
-function optionsOf(attributes: Readonly<Record<string, string>>): Options {
+function optionsOf(attributes: Attributes): Options {
   const tokens = (attributes['migrate_options'] ?? '').split(/\s+/);
   return new Set(tokens.filter((token) => token.startsWith('--')).map((token) => token.split('=')[0] ?? ''));
 }

@@ -10,7 +10,7 @@ import { busyWith } from './busy.ts';
 import { type GuestState, judgeOperatorStop, judgeState, kindOf, stateText } from './domain-state.ts';
 import { endMigration } from './end-migration.ts';
 import { type FullDisks, hasIoError } from './full-disk.ts';
-import { type Guest, isHere, type Observation } from './guest.ts';
+import { type Guest, isHere, type Observation, observedKind } from './guest.ts';
 import { dismissGuard, readHandoverNote, removeHandoverNote } from './handover-note.ts';
 import { livenessCheck } from './liveness-check.ts';
 import { findQemu } from './qemu-process.ts';
@@ -113,11 +113,7 @@ function judgePassively(guest: Guest, observation: Observation): MonitorResult {
 /** Whether a retry may be conclusive, because libvirt may be starting up or about to finish a job. */
 function isTransient(guest: Guest, observation: Observation): boolean {
   if (guest.cancelled() || guest.left() <= guest.operation.timeout / 2) return false;
-  return observation.kind === 'silent' ? !observation.missing : isBusy(observation);
-}
-
-function isBusy(observation: Observation): boolean {
-  return observation.kind === 'known' && kindOf(observation.domain) === 'busy';
+  return observation.kind === 'silent' ? !observation.missing : observedKind(observation) === 'busy';
 }
 
 async function judge(guest: Guest, observation: Observation): Promise<MonitorResult> {

@@ -9,9 +9,8 @@ import { qemuLogPath } from '#src/libvirt/qemu-log.ts';
 import { QUERY_MS } from '#src/libvirt/virsh.ts';
 import { endBackup } from './backup.ts';
 import { lostByRestore, saveFeatures } from './cpu-check.ts';
-import { kindOf } from './domain-state.ts';
 import { uncancelled } from './end-migration.ts';
-import type { Guest } from './guest.ts';
+import { type Guest, observedKind } from './guest.ts';
 import { guestSettings } from './settings.ts';
 
 const POLL_MS: Millis = 200;
@@ -100,8 +99,7 @@ export async function saveGuest(guest: Guest, limit: Millis): Promise<void> {
 async function isSavedAfterAll(given: Guest): Promise<boolean> {
   const guest = await uncancelled(given);
   for (;;) {
-    const observation = await guest.observe();
-    const kind = observation.kind === 'known' ? kindOf(observation.domain) : undefined;
+    const kind = observedKind(await guest.observe());
     if (kind !== 'passing') return kind !== 'running';
     if (guest.left() <= 0) return true;
     await guest.call(['domjobabort', guest.name]);

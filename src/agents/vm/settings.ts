@@ -1,12 +1,11 @@
 /** Parses a guest's attributes. Parsing is lenient because the configuration has already been validated. */
 import type { Millis } from '#src/base/ports.ts';
 import { QEMU_URI, XEN_URI } from '#src/libvirt/host-uri.ts';
-import { durationOf } from '../attributes.ts';
+import { type Attributes, durationOf } from '../attributes.ts';
 import { isOn } from '../mapped/attribute-kinds.ts';
+import { given } from '../mapped/mapped-type.ts';
 import type { Driver } from './driver.ts';
 import { asksFor } from './migrate-options.ts';
-
-type Attributes = Readonly<Record<string, string>>;
 
 export const SHUTDOWN_TIMEOUT_MS = 120_000;
 
@@ -24,13 +23,13 @@ export interface GuestSettings {
 
 export function guestSettings(attributes: Attributes): GuestSettings {
   return {
-    xmlfile: text(attributes, 'xmlfile'),
-    path: (text(attributes, 'path') ?? '').split(':').filter((directory) => directory !== ''),
-    snapshot: text(attributes, 'snapshot')?.replace(/\/+$/, ''),
+    xmlfile: given(attributes, 'xmlfile'),
+    path: (given(attributes, 'path') ?? '').split(':').filter((directory) => directory !== ''),
+    snapshot: given(attributes, 'snapshot')?.replace(/\/+$/, ''),
     statusProgram: programOf(attributes),
     noKill: isOn(attributes['no_kill'], false),
     announces: isOn(attributes['announce'], true),
-    staysOff: text(attributes, 'on_shutdown') === 'stay',
+    staysOff: given(attributes, 'on_shutdown') === 'stay',
     shutdownTimeout: durationOf(attributes, 'shutdown_timeout', SHUTDOWN_TIMEOUT_MS),
     memoryMiB: positive(attributes, 'memory'),
   };
@@ -54,16 +53,16 @@ export interface MigrationSettings {
 }
 
 export function migrationSettings(attributes: Attributes, { lacks }: Driver): MigrationSettings {
-  const pairs = (text(attributes, 'migration_mapping') ?? '').split(',').map((pair) => pair.trim());
+  const pairs = (given(attributes, 'migration_mapping') ?? '').split(',').map((pair) => pair.trim());
   return {
-    pause: text(attributes, 'migrate') === 'pause',
+    pause: given(attributes, 'migrate') === 'pause',
     mapping: new Map(
       pairs
         .filter((pair) => pair.includes(':'))
         .map((pair) => [pair.slice(0, pair.indexOf(':')).toLowerCase(), pair.slice(pair.indexOf(':') + 1)]),
     ),
     uri: unlessAuto(attributes, 'migration_uri'),
-    transport: text(attributes, 'migrate_transport') ?? 'ssh',
+    transport: given(attributes, 'migrate_transport') ?? 'ssh',
     tunnelled: isTunneled(attributes),
     tunnelsIfShared: isOn(attributes['tunnelled'], true),
     bandwidthMiB: 'migrate_bandwidth' in lacks ? undefined : positive(attributes, 'migrate_bandwidth'),
@@ -101,20 +100,16 @@ export function hypervisorUri(attributes: Attributes): string | undefined {
 
 /** Some rgmanager versions used "0" as the default. */
 function programOf(attributes: Attributes): string | undefined {
-  const program = text(attributes, 'status_program');
+  const program = given(attributes, 'status_program');
   return program === '0' ? undefined : program;
 }
 
-function text(attributes: Attributes, name: string): string | undefined {
-  return attributes[name]?.trim() || undefined;
-}
-
 function unlessAuto(attributes: Attributes, name: string): string | undefined {
-  const value = text(attributes, name);
+  const value = given(attributes, name);
   return value === 'auto' ? undefined : value;
 }
 
 function positive(attributes: Attributes, name: string): number | undefined {
-  const value = Number(text(attributes, name));
+  const value = Number(given(attributes, name));
   return value > 0 ? Math.trunc(value) : undefined;
 }

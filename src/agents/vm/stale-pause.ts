@@ -3,18 +3,13 @@
  * guest on the source.
  */
 import { runXl } from '#src/libvirt/xl.ts';
-import { kindOf } from './domain-state.ts';
-import type { Guest } from './guest.ts';
+import { type Guest, isRunning } from './guest.ts';
 
 /** Corrects libvirt's state. libvirt resumes only a guest that really is paused, so the guest is paused briefly. */
 export async function clearStalePause(guest: Guest): Promise<void> {
   if (!guest.driver.ownsGuests) return;
   const observation = await guest.observe();
-  if (
-    observation.kind !== 'known' ||
-    observation.domain.state !== 'paused' ||
-    kindOf(observation.domain) !== 'running'
-  )
+  if (observation.kind !== 'known' || observation.domain.state !== 'paused' || !isRunning(observation))
     return;
   const { commands } = guest.operation.ports;
   await runXl(commands, 'pause', guest.name);

@@ -12,7 +12,7 @@ import { announceGuest } from './announce.ts';
 import { defineGuest, relaxCpu } from './definition.ts';
 import { judgeState, kindOf, stateText } from './domain-state.ts';
 import { endMigration } from './end-migration.ts';
-import { type Guest, type Observation, openGuest, queryWithRetry } from './guest.ts';
+import { type Guest, isRunning, type Observation, observedKind, openGuest, queryWithRetry } from './guest.ts';
 import { removeHandoverNote } from './handover-note.ts';
 import { restoreGuest } from './saved-guest.ts';
 import { guestSettings } from './settings.ts';
@@ -108,10 +108,6 @@ async function clearObstacles(guest: Guest, observation: Observation): Promise<O
   }
 }
 
-function isRunning(observation: Observation): boolean {
-  return observation.kind === 'known' && kindOf(observation.domain) === 'running';
-}
-
 /** Boots the guest. Any managed save image is discarded, because the disk may have changed on another node. */
 async function boot(guest: Guest): Promise<Launch> {
   const fresh = guest.driver.forcesBoot ? ['--force-boot'] : [];
@@ -149,7 +145,7 @@ async function untilRunning(guest: Guest): Promise<OperationResult> {
     const description = describeFailure(observation);
     if (guest.left() <= 0) return timedOutResult(description);
     if (guest.cancelled()) return failed('canceled');
-    const kind = observation.kind === 'known' ? kindOf(observation.domain) : undefined;
+    const kind = observedKind(observation);
     if (observation.kind === 'absent' || kind === 'off' || kind === 'halted') return failed(description);
     await guest.wait(POLL_MS);
   }
@@ -178,10 +174,6 @@ async function untilHealthy(guest: Guest): Promise<OperationResult> {
       return timedOutResult(`the guest is running but not healthy: ${why}`);
     await guest.wait(PROGRAM_PAUSE_MS);
     const observation = await guest.observe();
-    if (
-      observation.kind === 'absent' ||
-      (observation.kind === 'known' && kindOf(observation.domain) !== 'running')
-    )
-      return failed(describeFailure(observation));
+    if (observation.kind !== 'silent' && !isRunning(observation)) return failed(describeFailure(observation));
   }
 }

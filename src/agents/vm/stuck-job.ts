@@ -5,8 +5,7 @@
 import type { Millis } from '#src/base/ports.ts';
 import { QUERY_MS } from '#src/libvirt/virsh.ts';
 import { runXl } from '#src/libvirt/xl.ts';
-import { kindOf } from './domain-state.ts';
-import type { Guest } from './guest.ts';
+import { type Guest, observedKind } from './guest.ts';
 
 /** How long a start or stop waits for a libvirt job. A reboot takes only seconds. */
 export const JOB_TIMEOUT_MS: Millis = 20_000;
@@ -20,16 +19,11 @@ export async function endJob(guest: Guest): Promise<void> {
   log.warn({}, 'the libvirt job on the guest is stuck; destroying the guest');
   await runXl(ports.commands, 'destroy', guest.name);
   const end = ports.clock.now() + NOTICE_MS;
-  while (await isBusy(guest)) {
+  while (observedKind(await guest.observe()) === 'busy') {
     if (guest.cancelled() || guest.left() <= 0) return;
     if (ports.clock.now() >= end) return redefine(guest);
     await guest.wait(POLL_MS);
   }
-}
-
-async function isBusy(guest: Guest): Promise<boolean> {
-  const observation = await guest.observe();
-  return observation.kind === 'known' && kindOf(observation.domain) === 'busy';
 }
 
 /** A transient copy must be defined before it can be undefined. */

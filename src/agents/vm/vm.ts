@@ -1,4 +1,5 @@
 /** The `vm` type: a libvirt guest, controlled with virsh. */
+import { withAttributes } from '#src/agents/attributes.ts';
 import { agentEnvironment } from '#src/agents/environment.ts';
 import { catchHostError, failed } from '#src/agents/outcome-messages.ts';
 import type { Cancel } from '#src/base/ports.ts';
@@ -10,10 +11,10 @@ import { isAbsent, isOff } from '#src/libvirt/refusal.ts';
 import { announceGuest } from './announce.ts';
 import { reviewGuest, VM_ATTRIBUTES } from './attributes.ts';
 import { createBandwidthShares } from './bandwidth.ts';
-import { checkCancel, checkDiscard } from './check-cancel.ts';
-import { kindOf } from './domain-state.ts';
+import { kindOf, stateText } from './domain-state.ts';
+import { isInPostCopy } from './end-migration.ts';
 import { createFullDisks, hasIoError } from './full-disk.ts';
-import { connectionOf, type Observation, openGuest } from './guest.ts';
+import { connectionOf, isRunning, type Observation, observedKind, openGuest } from './guest.ts';
 import { dismissGuard, removeHandoverNote } from './handover-note.ts';
 import { createLiveness } from './liveness.ts';
 import { migrateGuest, migrationTimeout } from './migrate.ts';
@@ -37,7 +38,6 @@ export function createVmAgent(): Agent {
   const shareBandwidth = createBandwidthShares();
   return {
     type: 'vm',
-    aliases: [],
     attributes: VM_ATTRIBUTES,
     openAttributes: false,
     review: reviewGuest,
@@ -56,7 +56,7 @@ export function createVmAgent(): Agent {
     isBooting: liveness.isBooting,
     stop(operation) {
       // The saved memory of a hung guest would still be hung after the next start.
-      const stop = liveness.isHung(operation) ? withoutSnapshot(operation) : operation;
+      const stop = liveness.isHung(operation) ? withAttributes(operation, { snapshot: '' }) : operation;
       liveness.forget(operation);
       return catchHostError(async () => {
         await dismissGuard(operation);
@@ -93,10 +93,6 @@ export function createVmAgent(): Agent {
   };
 }
 
-function withoutSnapshot({ resource, ...operation }: Operation): Operation {
-  return { ...operation, resource: { ...resource, attributes: { ...resource.attributes, snapshot: '' } } };
-}
-
 function savesMemory(attributes: Readonly<Record<string, string>>): boolean {
   return (attributes['snapshot']?.trim() ?? '') !== '';
 }
@@ -120,10 +116,6 @@ async function controlGuest(operation: Operation, action: GuestAction): Promise<
   }
   await removeHandoverNote(operation);
   return { ok: true };
-}
-
-function isRunning(observation: Observation): boolean {
-  return observation.kind === 'known' && kindOf(observation.domain) === 'running';
 }
 
 /** Whether the guest stays paused until it is resumed. libvirt may end the other kinds of pause automatically. */
@@ -169,4 +161,24 @@ export async function leasedDisk(operation: Operation): Promise<string | undefin
     if (mount?.type === 'nfs4') return source;
   }
   return undefined;
+}
+
+/** Checks the target. An unknown state is an objection, because the guest may already run there. */
+async function checkDiscard(operation: Operation): Promise<OperationResult> {
+  const observation = await (await openGuest(operation)).observe();
+  if (observation.kind === 'silent') return failed(observation.message);
+  if (observation.kind === 'absent' || ['off', 'copy'].includes(kindOf(observation.domain)))
+    return { ok: true };
+  return failed(`the guest is ${stateText(observation.domain)} on the target`);
+}
+
+/** Checks the source. An unknown state is no objection, because the abort is safe in every state. */
+async function checkCancel(operation: Operation): Promise<OperationResult> {
+  const guest = await openGuest(operation);
+  if (!guest.driver.cancels) return failed("libvirt's Xen driver cannot abort a migration");
+  const observation = await guest.observe();
+  if (isInPostCopy(observation))
+    return failed('it has switched to post-copy, so the guest already runs on the target');
+  const hasLeft = observation.kind === 'absent' || observedKind(observation) === 'off';
+  return hasLeft ? failed('the guest has already left the source') : { ok: true };
 }

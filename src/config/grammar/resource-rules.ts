@@ -19,10 +19,9 @@ import { GUEST_INSIDE, META_ATTRIBUTES, VM } from './services.ts';
 
 const ANY_INTEGER: ValueRule = { kind: 'integer', min: -Infinity, max: Infinity };
 
-/** All resource element names: types, their aliases, and types without an agent. */
+/** All resource element names: types with and without an agent. */
 export function resourceNames(agents: AgentRegistry): readonly string[] {
-  const aliases = agents.types.flatMap((type) => agents.find(type)?.aliases ?? []);
-  return [...new Set([...agents.types, ...aliases, ...Object.keys(TYPES_WITHOUT_AGENT)])].sort();
+  return [...new Set([...agents.types, ...Object.keys(TYPES_WITHOUT_AGENT)])].sort();
 }
 
 /** The attribute that names a resource of the type. */

@@ -10,7 +10,7 @@ import { expectNoChildren } from '../reading/children.ts';
 import type { Problems } from '../reading/problems.ts';
 import { TYPES_WITHOUT_AGENT } from './known-types.ts';
 
-/** Default values by canonical type name, not by alias. */
+/** Default values by resource type. */
 export type ResourceDefaults = ReadonlyMap<string, ReadonlyMap<string, XmlAttribute>>;
 
 export function readResourceDefaults(
@@ -20,14 +20,13 @@ export function readResourceDefaults(
 ): ResourceDefaults {
   const defaults = new Map<string, Map<string, XmlAttribute>>();
   for (const child of element?.children ?? []) {
-    const type = agents.find(child.name)?.type ?? child.name;
     const allowed = defaultsRule(child.name, agents);
     if (allowed === undefined) {
       const hint = suggestion(child.name, [...agents.types.filter((each) => each !== 'vm'), 'service', 'vm']);
       problems.structural(child, `unknown resource type <${child.name}>`, hint);
       continue;
     }
-    const values = defaults.getOrInsertComputed(type, () => new Map<string, XmlAttribute>());
+    const values = defaults.getOrInsertComputed(child.name, () => new Map<string, XmlAttribute>());
     for (const attribute of child.attributes.values()) {
       if (isGood(attribute, child, allowed, problems)) values.set(attribute.name, attribute);
     }
@@ -42,10 +41,9 @@ export function defaultsRule(name: string, agents: AgentRegistry): ElementRule |
   const agent = agents.find(name);
   if (name === 'vm') return without(guestRule(agent), ['name', 'ref', ...Object.keys(META_ATTRIBUTES)]);
   if (agent === undefined && !Object.hasOwn(TYPES_WITHOUT_AGENT, name)) return undefined;
-  const type = agent?.type ?? name;
   const single = agent?.attributes.filter(({ unique }) => unique).map((spec) => spec.name) ?? [];
-  const hidden = [primaryOf(type, agent), ...single, ...Object.keys(META_ATTRIBUTES), 'ref'];
-  return without(resourceRule(type, agent), hidden);
+  const hidden = [primaryOf(name, agent), ...single, ...Object.keys(META_ATTRIBUTES), 'ref'];
+  return without(resourceRule(name, agent), hidden);
 }
 
 function without({ attributes, open }: ElementRule, names: readonly string[]): ElementRule {

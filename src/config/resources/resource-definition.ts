@@ -45,7 +45,7 @@ export function typeOf(
 ): KnownType | undefined {
   const agent = agents.find(element.name);
   if (agent !== undefined || Object.hasOwn(TYPES_WITHOUT_AGENT, element.name))
-    return { type: agent?.type ?? element.name, agent };
+    return { type: element.name, agent };
   const hint = didYouMean(element.name, resourceNames(agents)) ?? suggestion(element.name, agents.types);
   problems.structural(element, `unknown resource type <${element.name}>`, hint);
   return undefined;

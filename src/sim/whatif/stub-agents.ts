@@ -54,11 +54,10 @@ export function createStubAgents(simulatesDrbd: boolean): StubAgents {
 }
 
 function standIn(real: Agent, watch: NonNullable<Agent['watch']>): Agent {
-  const { type, aliases, attributes, openAttributes, timing } = real;
+  const { type, attributes, openAttributes, timing } = real;
   const migration = real.migration && guestAgent.migration;
   return {
     type,
-    aliases,
     attributes,
     openAttributes,
     timing,

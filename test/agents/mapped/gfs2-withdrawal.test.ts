@@ -1,6 +1,6 @@
 /** Detection of a withdrawn GFS2 file system through the kernel's files. */
 import { expect, it } from 'vitest';
-import { detectingWithdrawal } from '#src/agents/mapped/gfs2-withdrawal.ts';
+import { detectingWithdrawal } from '#src/agents/mapped/gfs2-mounts.ts';
 import type { Files } from '#src/base/ports.ts';
 import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
 
