@@ -45,3 +45,16 @@ export function createSharedRuns<T>(): (key: unknown, job: () => Promise<T>) => 
     return run.next;
   };
 }
+
+/** Calls `work` for the items in their order, with at most `limit` calls in progress. */
+export function forEachLimited<T>(
+  items: Iterable<T>,
+  limit: number,
+  work: (item: T) => Promise<void>,
+): Promise<unknown> {
+  const queue = [...items].values();
+  const worker = async (): Promise<void> => {
+    for (const item of queue) await work(item);
+  };
+  return Promise.all(Array.from({ length: limit }, worker));
+}

@@ -6,13 +6,8 @@ import type { AttemptFailure, Postponed, PowerCheck, PowerOffResult, Proof } fro
 import type { FenceProgress, FenceRequest, HelpAnswer, Helped } from '#src/fencing/fence-types.ts';
 import type { MethodPlan, UnusableMethod } from '#src/fencing/plan.ts';
 
-export interface Failure {
-  /** Empty if the failure does not concern a single device. */
-  readonly device: string;
-  readonly reason: string;
-  readonly unreachable?: true;
-  readonly notPassword?: true;
-}
+/** `device` is empty if the failure does not concern a single device. */
+export type Failure = Pick<AttemptFailure, 'device' | 'reason' | 'unreachable' | 'notPassword'>;
 
 export interface FenceContext {
   readonly request: FenceRequest;

@@ -1,5 +1,6 @@
 /** Builds the result of a command that does not involve a service owner. */
 import type { CommandResult } from '#src/api/types/commands.ts';
+import type { ConfigPushResult } from '#src/api/types/config-results.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import { type Advice, messageOf } from '#src/conditions/advise.ts';
 
@@ -9,4 +10,16 @@ export const NO_VIEW =
 
 export function result(code: ResultCode, message: string | Advice): CommandResult {
   return { code, ...(typeof message === 'string' ? { message } : messageOf(message)), owner: null };
+}
+
+export function noSuchNode(name: string | undefined): CommandResult {
+  return result('NODE', `there is no node ${name} in cluster.xml`);
+}
+
+export function pushResult(
+  code: ResultCode,
+  message: string,
+  problems: readonly string[] = [],
+): ConfigPushResult {
+  return { ok: code === 'SUCCESS', code, message, problems };
 }

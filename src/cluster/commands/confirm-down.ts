@@ -2,7 +2,7 @@
 import type { CommandResult, ConfirmDownCommand } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { result } from '#src/cluster/base/result.ts';
+import { noSuchNode, result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import type { FenceTimes } from '#src/cluster/fencing/fence-times.ts';
 import type { HostWatch } from '#src/cluster/fencing/host-watch.ts';
@@ -234,7 +234,7 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
 
   async function confirm(command: ConfirmDownCommand): Promise<CommandResult> {
     const node = deps.config().nodes.find(({ name }) => name === command.node);
-    if (node === undefined) return result('NODE', `there is no node ${command.node} in cluster.xml`);
+    if (node === undefined) return noSuchNode(command.node);
     const against = await objectionTo(node, command);
     if (against !== undefined) return against;
     if (deps.membership().agreement.activeView !== undefined) return confirmInView(node, command);

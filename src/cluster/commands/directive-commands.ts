@@ -8,7 +8,7 @@
 
 import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
 import { type ArgumentOf, FORWARD_MS } from '#src/cluster/base/calls.ts';
-import { result } from '#src/cluster/base/result.ts';
+import { noSuchNode, result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { letInKey } from '#src/cluster/fencing/fence-loop.ts';
 import type { LoopGuard } from '#src/cluster/fencing/loop-guard.ts';
@@ -21,7 +21,7 @@ import {
 } from '#src/cluster/ledger/directive-records.ts';
 import { hasMigrations } from '#src/cluster/ledger/services-on.ts';
 import { afterStandby, begun, emptied, viewChanged } from '#src/cluster/services/directive-messages.ts';
-import { onlyCopyRefusal, type StopCheckDeps } from '#src/cluster/services/only-copies.ts';
+import { type GuestQueryDeps, onlyCopyRefusal } from '#src/cluster/services/only-copies.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import {
   createRebootCommands,
@@ -29,7 +29,7 @@ import {
   type RebootCommandsDeps,
 } from '../operations/reboot/commands.ts';
 
-export interface DirectiveCommandsDeps extends RebootCommandsDeps, StopCheckDeps {
+export interface DirectiveCommandsDeps extends RebootCommandsDeps, GuestQueryDeps {
   readonly coordinator: () => Coordinator | undefined;
   readonly loops: () => Pick<LoopGuard, 'invite'>;
 }
@@ -66,7 +66,7 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
       case 'standby':
       case 'online': {
         const node = deps.config().nodes.find(({ name }) => name === command.node);
-        if (node === undefined) return result('NODE', `there is no node ${command.node} in cluster.xml`);
+        if (node === undefined) return noSuchNode(command.node);
         return command.verb === 'standby'
           ? standby(coordinator, node, command)
           : online(coordinator, node, directiveRecord(false), command.stay === true);

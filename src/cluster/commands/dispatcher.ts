@@ -1,7 +1,7 @@
 /** Executes service commands on the coordinator, in order and subject to the active directives. */
 
 import type { CancelMigrationCommand, CommandResult } from '#src/api/types/commands.ts';
-import type { DeviceObstacleDeps } from '#src/cluster/services/device-obstacles.ts';
+import type { GuestQueryDeps } from '#src/cluster/services/only-copies.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { serviceId } from '#src/config/services/no-service.ts';
@@ -21,7 +21,7 @@ export interface CommandDispatcher
 
 export function createCommandDispatcher(
   deps: ServiceCommandsDeps &
-    Omit<DeviceObstacleDeps, 'rpc'> &
+    Omit<GuestQueryDeps, 'rpc'> &
     Pick<CancelMigrationDeps, 'rpc' | 'leaving' | 'skipRebalance'>,
 ): CommandDispatcher {
   const { coordinator, clock } = deps;

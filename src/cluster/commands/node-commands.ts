@@ -7,7 +7,7 @@
 import type { CommandResult, FenceCommand } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { FORWARD_MS } from '#src/cluster/base/calls.ts';
-import { result } from '#src/cluster/base/result.ts';
+import { noSuchNode, result } from '#src/cluster/base/result.ts';
 import type { WhyFenced } from '#src/cluster/ledger/merge-view.ts';
 import { awaitsFence, lastFenceFacts, repeatedFence } from '#src/cluster/ledger/records.ts';
 import { quorumLoss } from '#src/cluster/ledger/reset-advice.ts';
@@ -238,7 +238,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     ...confirmations,
     async fence(command) {
       const node = deps.config().nodes.find(({ name }) => name === command.node);
-      if (node === undefined) return result('NODE', `there is no node ${command.node} in cluster.xml`);
+      if (node === undefined) return noSuchNode(command.node);
       if (node.id === deps.self) {
         return result('INVAL', 'a node cannot fence itself: run the command on another node');
       }

@@ -1,6 +1,7 @@
 /** Reasons to refuse a service command even though the service's state allows it. Used by service-commands.ts. */
 
 import type { ResultCode } from '#src/api/types/result-code.ts';
+import { needsCleanup } from '#src/cluster/services/clean-up.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { advise, messageOf } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -106,8 +107,8 @@ function migrationObjection(
 function followerObjection(services: Services, id: string, target: NodeId): Refused | undefined {
   for (const other of followers(services, id, target)) {
     const about = `${id} is kept together with ${other}`;
-    const state = services.entry(other)?.state ?? '';
-    if (isStuck(state))
+    const state = services.entry(other)?.state;
+    if (state !== undefined && needsCleanup({ state }))
       return {
         code: 'DEPEND',
         ...messageOf(advise`${about}, which is in state ${state}; see ${picket('why', other)}`),
@@ -136,11 +137,12 @@ function dependencyObjection(services: Services, id: string): Refused | undefine
     const needed = index.find(name);
     const all = needed === undefined ? index.instances(name) : [needed];
     const entries = all.flatMap((one) => services.entry(one.id) ?? []);
-    if (entries.some(({ state, held }) => state !== 'disabled' && !isStuck(state) && !held)) continue;
+    if (entries.some(({ state, held }) => state !== 'disabled' && !needsCleanup({ state }) && !held))
+      continue;
     const states = [...new Set(entries.map(({ state }) => state))].join(', ');
     const what = `${id} depends on ${name}, which is ${states}`;
     // A dependency in the failed or error state cannot be enabled. `picket explain` shows what to do first.
-    const stuck = entries.length > 0 && entries.every(({ state }) => isStuck(state));
+    const stuck = entries.length > 0 && entries.every(needsCleanup);
     const first = stuck ? picket('explain', name) : picket('enable', name);
     const advice = stuck
       ? advise`${what}: see ${first}`
@@ -148,10 +150,6 @@ function dependencyObjection(services: Services, id: string): Refused | undefine
     return { code: 'DEPEND', ...messageOf(advice) };
   }
   return undefined;
-}
-
-function isStuck(state: string): boolean {
-  return state === 'failed' || state === 'error';
 }
 
 /** Refuses the command if a frozen dependent service would have to stop first, because Picket must not touch it. */

@@ -9,7 +9,7 @@ import type { Millis } from '#src/base/ports.ts';
 import { mapInSlices } from '#src/base/time-slices.ts';
 import type { ArgumentOf } from '#src/cluster/base/calls.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { result } from '#src/cluster/base/result.ts';
+import { noSuchNode, result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
 import type { OperationTracker } from '#src/cluster/operations/tracker.ts';
@@ -169,8 +169,7 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
     for (const { service, to } of moves) {
       if (coordinator.services.entry(service) === undefined)
         return result('NOSERVICE', noSuchService(service, config().services));
-      if (!config().nodes.some(({ name }) => name === to))
-        return result('NODE', `there is no node ${to} in cluster.xml`);
+      if (!config().nodes.some(({ name }) => name === to)) return noSuchNode(to);
     }
     const running = beginRebalance(
       {
@@ -194,7 +193,7 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
         planned('standby-plan', command, (context) => {
           const node = config().nodes.find(({ name }) => name === command.node);
           return node === undefined
-            ? result('NODE', `there is no node ${command.node} in cluster.xml`)
+            ? noSuchNode(command.node)
             : planStandby(context, node, command.stop === true);
         }),
       async rebalance() {

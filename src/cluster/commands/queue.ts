@@ -4,7 +4,8 @@
  * cancel the queued ones.
  */
 import type { CommandResult, ServiceCommand, ServiceVerb } from '#src/api/types/commands.ts';
-import type { Clock, Millis } from '#src/base/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -12,12 +13,10 @@ import type { Condition } from '#src/conditions/types.ts';
 import { serviceId } from '#src/config/services/no-service.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
-export interface CommandQueueDeps {
+export interface CommandQueueDeps extends Pick<NodeContext, 'clock' | 'nodeName'> {
   /** Executes a command. `overruled` supplies the result if it is superseded before the service accepts it. */
   readonly run: (command: ServiceCommand, overruled: Overruled) => Promise<CommandResult>;
   readonly entry: (service: string) => ServiceEntry | undefined;
-  readonly nodeName: (id: number) => string;
-  readonly clock: Clock;
 }
 
 /** Returns the result of a command that must not start because a later stop or disable superseded it. */

@@ -3,7 +3,8 @@ import type { ServiceCommand } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
-import { type DeviceObstacleDeps, deviceObstacles } from '#src/cluster/services/device-obstacles.ts';
+import { deviceObstacles } from '#src/cluster/services/device-obstacles.ts';
+import type { GuestQueryDeps } from '#src/cluster/services/only-copies.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { serviceId } from '#src/config/services/no-service.ts';
@@ -30,7 +31,7 @@ export function movingWith(
 }
 
 export async function refusedTargets(
-  deps: DeviceObstacleDeps,
+  deps: GuestQueryDeps,
   { services, view }: Pick<Coordinator, 'services' | 'view'>,
   { service, node }: Pick<ServiceCommand, 'service' | 'node'>,
 ): Promise<RefusedTargets> {

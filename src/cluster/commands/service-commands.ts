@@ -7,6 +7,7 @@ import type { ResultCode } from '#src/api/types/result-code.ts';
 import { durationText } from '#src/base/elapsed-time.ts';
 import type { Clock, Millis } from '#src/base/ports.ts';
 import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
+import { noSuchNode } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { copiesFound, needsCleanup, whyOf } from '#src/cluster/services/clean-up.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
@@ -139,8 +140,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
       return result('NOSERVICE', noSuchService(id, services.index.services), undefined);
     const target =
       command.node === undefined ? 0 : deps.nodes().find((node) => node.name === command.node)?.id;
-    if (target === undefined)
-      return result('NODE', `there is no node ${command.node} in cluster.xml`, undefined);
+    if (target === undefined) return noSuchNode(command.node);
     const event = toEvent(command, target);
     const copies = await copiesObjection(id, command);
     if (copies !== undefined) return copies;

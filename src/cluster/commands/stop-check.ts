@@ -5,7 +5,7 @@ import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { onlyCopyRefusal, type StopCheckDeps } from '#src/cluster/services/only-copies.ts';
+import { type GuestQueryDeps, onlyCopyRefusal } from '#src/cluster/services/only-copies.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { guestsOf } from '#src/config/guests.ts';
@@ -20,7 +20,7 @@ const START_CHECK_MS: Millis = 20_000;
 
 /** Never rejects. */
 export async function stopRefusal(
-  deps: StopCheckDeps,
+  deps: GuestQueryDeps,
   { services, view }: Pick<Coordinator, 'services' | 'view'>,
   { verb, service, force }: Pick<ServiceCommand, 'verb' | 'service' | 'force'>,
 ): Promise<CommandResult | undefined> {
@@ -36,7 +36,7 @@ export async function stopRefusal(
 }
 
 async function startRefusal(
-  { config, ledger, rpc }: StopCheckDeps,
+  { config, ledger, rpc }: GuestQueryDeps,
   verb: 'restart' | 'relocate',
   id: string,
   members: readonly NodeId[],

@@ -5,11 +5,11 @@
  */
 import type { ConfigPushCommand } from '#src/api/types/commands.ts';
 import type { ConfigNodeCheck, ConfigPushResult } from '#src/api/types/config-results.ts';
-import type { ResultCode } from '#src/api/types/result-code.ts';
 import { type Cancel, type Millis, pause } from '#src/base/ports.ts';
 import { MOST_ADDED_SERVICES, TOO_LONG_HINT, tooLong } from '#src/base/size.ts';
 import type { Configuration, ConfigurationSource, TextToCheck } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { pushResult } from '#src/cluster/base/result.ts';
 import {
   CONFIG_KEY,
   CONFIG_RECORD,
@@ -123,28 +123,13 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
   }
 
   const rollout: Rollout = createRollout({
+    ...deps,
     config: () => localConfig.config,
     record: () => record,
     settled: () => settled,
     submit,
-    services: deps.services,
-    perform: deps.perform,
-    retired: deps.retired,
     members: new Set(members),
-    nodeName: deps.nodeName,
-    unmanaged: deps.unmanaged,
-    lost: deps.lost,
     follows,
-    self,
-    clock,
-    log: deps.log,
-  });
-
-  const result = (code: ResultCode, message: string, problems: readonly string[] = []): ConfigPushResult => ({
-    ok: code === 'SUCCESS',
-    code,
-    message,
-    problems,
   });
 
   const UNCHANGED = 'the active configuration is unchanged';
@@ -157,15 +142,18 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     const active = `version ${record.version} (${shortDigest(record.digest)}) is active`;
     if (version === record.version) {
       const other = `this file has the same version but different content (${shortDigest(next.digest)})`;
-      return result('INVAL', `${active}, and ${other}; ${UNCHANGED}. ${RENUMBER}`);
+      return pushResult('INVAL', `${active}, and ${other}; ${UNCHANGED}. ${RENUMBER}`);
     }
     if (version < record.version)
-      return result('INVAL', `config_version ${version} is too low: ${active}; ${UNCHANGED}. ${RENUMBER}`);
+      return pushResult(
+        'INVAL',
+        `config_version ${version} is too low: ${active}; ${UNCHANGED}. ${RENUMBER}`,
+      );
     const added = next.config.services.filter(
       ({ id }) => !findService(localConfig.config.services, id),
     ).length;
     if (added > MOST_ADDED_SERVICES)
-      return result(
+      return pushResult(
         'INVAL',
         `this change adds ${added} services, and the limit is ${MOST_ADDED_SERVICES}; ${UNCHANGED}. Add them in several changes`,
       );
@@ -175,29 +163,31 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     if (succession !== undefined) {
       const remedies = successionRemedies(succession).map(({ text }) => text);
       const code = succession.isUsable ? 'AGAIN' : 'FAIL';
-      return result(code, `${successionCause(succession)}; ${UNCHANGED}`, remedies);
+      return pushResult(code, `${successionCause(succession)}; ${UNCHANGED}`, remedies);
     }
     const behind = localConfig.behind();
-    return behind === undefined ? undefined : result('AGAIN', `${behind}; ${UNCHANGED}`);
+    return behind === undefined ? undefined : pushResult('AGAIN', `${behind}; ${UNCHANGED}`);
   }
 
   /** With `wait`, resolves only when the services have been updated. */
   async function push(command: ConfigPushCommand, wait: boolean): Promise<ConfigPushResult> {
     const { text } = command;
     const long = tooLong(Buffer.byteLength(text));
-    if (long !== undefined) return result('INVAL', `${long} (${TOO_LONG_HINT}); ${UNCHANGED}`);
-    if (!deps.quorate()) return result('QUORUM', `cannot apply a new version without quorum; ${UNCHANGED}`);
+    if (long !== undefined) return pushResult('INVAL', `${long} (${TOO_LONG_HINT}); ${UNCHANGED}`);
+    if (!deps.quorate())
+      return pushResult('QUORUM', `cannot apply a new version without quorum; ${UNCHANGED}`);
     const { configuration, problems } = await deps.parse(text, command.name ?? 'cluster.xml');
-    if (configuration === undefined) return result('INVAL', `cluster.xml has errors; ${UNCHANGED}`, problems);
+    if (configuration === undefined)
+      return pushResult('INVAL', `cluster.xml has errors; ${UNCHANGED}`, problems);
     const { digest } = configuration;
     // As with any command, an identical second push waits for the result of the first. It must not report success
     // earlier, because a version that is still being stored is not active yet (S8).
     if (pushing?.digest === digest) return pushing.done;
     if (settled?.digest === digest)
-      return result('SUCCESS', `${nameOf(configuration)} is already active`, problems);
+      return pushResult('SUCCESS', `${nameOf(configuration)} is already active`, problems);
     const refused = refusal(configuration);
     if (refused !== undefined) return refused;
-    if (pushing !== undefined) return result('AGAIN', `another version is being applied; ${UNCHANGED}`);
+    if (pushing !== undefined) return pushResult('AGAIN', `another version is being applied; ${UNCHANGED}`);
     const begun = activate(configuration, command, wait).then((done) => {
       pushing = undefined;
       rollout.resume();
@@ -229,13 +219,17 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     ]);
     const busy = record?.changing.map(({ service }) => service).join(', ');
     if (!quiet)
-      return result(
+      return pushResult(
         'AGAIN',
         `version ${record?.version} is still being applied to ${busy}: try again; ${UNCHANGED}`,
       );
     const wrong = await prepare(next);
     if (wrong.length > 0) {
-      return result('FAIL', `${nameOf(next)} was rejected and is not used by any node; ${UNCHANGED}`, wrong);
+      return pushResult(
+        'FAIL',
+        `${nameOf(next)} was rejected and is not used by any node; ${UNCHANGED}`,
+        wrong,
+      );
     }
     const change = {
       active: localConfig.config,
@@ -246,12 +240,13 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     };
     const what = { text: next.text, name: command.name ?? 'cluster.xml', only: 'new' } as const;
     const outage = deps.checkHosts && (await outageReasons(change, deps.checkHosts.bind(undefined, what)));
-    if (outage !== undefined && outage.length > 0) return result('FAIL', `${OUTAGE}; ${UNCHANGED}`, outage);
+    if (outage !== undefined && outage.length > 0)
+      return pushResult('FAIL', `${OUTAGE}; ${UNCHANGED}`, outage);
     // Services may have moved or changed while the members were checking the version.
     const plan = planChange(localConfig.config, next.config, record, deps.ledger(), deps.agents);
     if (plan.objections.length > 0) {
       const texts = plan.objections.map(({ text }) => text);
-      const refused = result('FAIL', `this version cannot be applied now; ${UNCHANGED}`, texts);
+      const refused = pushResult('FAIL', `this version cannot be applied now; ${UNCHANGED}`, texts);
       return { ...refused, steps: plan.objections.flatMap(({ steps }) => steps) };
     }
     const { who: by, why } = command;
@@ -267,12 +262,12 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     comparing = undefined;
     rollout.resume();
     deps.services().evaluate();
-    return wait ? followed(next) : result('SUCCESS', `${nameOf(next)} is active`);
+    return wait ? followed(next) : pushResult('SUCCESS', `${nameOf(next)} is active`);
   }
 
   function overtaken(next: Configuration): ConfigPushResult {
     const hint = 'run picket config show to see whether it is active';
-    return result('AGAIN', `the view changed while ${nameOf(next)} was being applied: ${hint}`);
+    return pushResult('AGAIN', `the view changed while ${nameOf(next)} was being applied: ${hint}`);
   }
 
   /** Asks every member to check and store the version, and returns all problems. */
@@ -295,11 +290,13 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
       if (waiting().size === record?.changing.length) break;
       await deps.nextChange();
     }
-    if (!isCurrent()) return result('SUCCESS', `${summary}; the rollout continues: see picket status`);
+    if (!isCurrent()) return pushResult('SUCCESS', `${summary}; the rollout continues: see picket status`);
     const slow = (record?.changing ?? []).map(({ service }) => service).filter(blocked);
     if (slow.length > 0)
-      return result('FAIL', `${summary}, but was not applied to ${slow.join(', ')}`, [...waiting().values()]);
-    return result('SUCCESS', summary, [...waiting().values()]);
+      return pushResult('FAIL', `${summary}, but was not applied to ${slow.join(', ')}`, [
+        ...waiting().values(),
+      ]);
+    return pushResult('SUCCESS', summary, [...waiting().values()]);
   }
 
   /** Services whose update is waiting for an operator or a node, followed by the services that they block. */
@@ -342,14 +339,8 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
   }
 
   const first: FirstDeps = {
-    self,
+    ...deps,
     members,
-    localConfig,
-    clock,
-    log: deps.log,
-    path: deps.path,
-    ask: deps.ask,
-    nodeName: deps.nodeName,
     settle: ({ version, digest }) => {
       const by = "the nodes' own files";
       return submit(

@@ -1,6 +1,6 @@
 /** Checks a cluster.xml against the members' hosts. Each daemon inspects its own host and changes nothing. */
 import type { ConfigNodeCheck, ConfigPushResult } from '#src/api/types/config-results.ts';
-import { type Clock, type Millis, pause } from '#src/base/ports.ts';
+import { type Clock, type Millis, waitAtMost } from '#src/base/ports.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { TextToCheck } from '#src/cluster/base/configuration.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
@@ -40,9 +40,7 @@ export async function withHostFindings(
   const all = hostChecks.map((hostCheck) => hostCheck.then((check) => known.push(check)));
   const result = await pushed;
   if (!result.ok) return result;
-  const over = new AbortController();
-  await Promise.race([Promise.allSettled(all), pause(clock, AFTER_PUSH_MS, over.signal)]);
-  over.abort();
+  await waitAtMost(clock, AFTER_PUSH_MS, Promise.allSettled(all));
   return { ...result, problems: [...result.problems, ...findingLines(known)] };
 }
 

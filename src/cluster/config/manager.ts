@@ -12,6 +12,7 @@ import type { HistoryEntry } from '#src/cluster/base/config-history.ts';
 import type { Configuration, TextToCheck } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import { pushResult } from '#src/cluster/base/result.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { retiredServices, withRetired } from '#src/cluster/ledger/retired.ts';
@@ -202,7 +203,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
     if (configuration !== undefined && tooEarly === undefined)
       return { ...command, text: configuration.text };
     const message = `${tooEarly ?? 'cluster.xml has errors'}; the active configuration is unchanged`;
-    return { ok: false, code: 'INVAL', message, problems };
+    return pushResult('INVAL', message, problems);
   }
 
   function checkAll(
@@ -351,14 +352,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
       const { agreement } = deps.membership();
       const next = await localConfig.complete(text, name);
       const { current, config } = localConfig;
-      return diffConfig({
-        inUse: current,
-        running: config,
-        next,
-        ledger: agreement.ledger,
-        agents,
-        clock,
-      });
+      return diffConfig({ inUse: current, running: config, next, ledger: agreement.ledger, agents, clock });
     },
     checkAll,
     async check(text, name) {

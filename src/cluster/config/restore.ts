@@ -6,9 +6,9 @@
 import type { ConfigRestoreCommand } from '#src/api/operations.ts';
 import type { ConfigPushCommand } from '#src/api/types/commands.ts';
 import type { ConfigPushResult } from '#src/api/types/config-results.ts';
-import type { ResultCode } from '#src/api/types/result-code.ts';
 import type { HistoryEntry } from '#src/cluster/base/config-history.ts';
 import type { ConfigurationSource } from '#src/cluster/base/configuration.ts';
+import { pushResult } from '#src/cluster/base/result.ts';
 import { nameOf } from '#src/cluster/ledger/config-record.ts';
 import type { LocalConfig } from './local-config.ts';
 import { restartObjections } from './restart-parts.ts';
@@ -32,11 +32,11 @@ export async function restoreVersion(
   const { current } = localConfig;
   const active = `${nameOf(current)} is active`;
   const behind = localConfig.behind();
-  if (behind !== undefined) return refused('AGAIN', `${nodeName}: ${behind}`);
+  if (behind !== undefined) return pushResult('AGAIN', `${nodeName}: ${behind}`);
   if ('file' in command) return restoreFile(deps, active);
   const { version, who, why } = command;
   if (version === current.config.version)
-    return refused(
+    return pushResult(
       'INVAL',
       `${active}; to overwrite this node's file with it, run picket config restore --file`,
     );
@@ -44,13 +44,13 @@ export async function restoreVersion(
   const text = entry === undefined ? undefined : await deps.textOf(entry.digest);
   const next = text === undefined ? undefined : source.withVersion(text, current.config.version + 1);
   if (text === undefined || next === undefined)
-    return refused(
+    return pushResult(
       'INVAL',
       `${nodeName} has no version ${version}; picket config history lists the available versions`,
     );
   const { configuration } = await source.parse(next, `version ${version}`);
   const isSame = configuration !== undefined && meaning(configuration.config) === meaning(current.config);
-  if (isSame) return refused('INVAL', `${active} and is equivalent to version ${version}`);
+  if (isSame) return pushResult('INVAL', `${active} and is equivalent to version ${version}`);
   const reason = `version ${version} restored${why === '' ? '' : `: ${why}`}`;
   const pushed = await deps.push({ text: next, name: `version ${version}`, who, why: reason });
   const needsRestart =
@@ -67,24 +67,18 @@ async function restoreFile(
   const { configuration } = await localConfig.reread();
   const where = `${source.path} on ${nodeName}`;
   if (configuration?.digest === localConfig.current.digest)
-    return refused('INVAL', `${active}, and ${where} already matches it; there is nothing to restore`);
+    return pushResult('INVAL', `${active}, and ${where} already matches it; there is nothing to restore`);
   const problem = await localConfig.replaceFile();
-  if (problem !== undefined) return refused('FAIL', problem);
+  if (problem !== undefined) return pushResult('FAIL', problem);
   // An interrupted `picket config apply` may already have restarted the daemon with the replaced file.
   const restart =
     restartObjections(localConfig.config, localConfig.current.config).length === 0
       ? ''
       : `. picketd still uses other startup settings. To revert them too, run on ${nodeName}: picket restart-daemon`;
-  return {
-    ok: true,
-    code: 'SUCCESS',
-    message: `${active}; ${where} now matches it. The previous content is in picket config history or in ${source.path}.old${restart}`,
-    problems: [],
-  };
-}
-
-function refused(code: ResultCode, message: string): ConfigPushResult {
-  return { ok: false, code, message, problems: [] };
+  return pushResult(
+    'SUCCESS',
+    `${active}; ${where} now matches it. The previous content is in picket config history or in ${source.path}.old${restart}`,
+  );
 }
 
 function meaning(config: object): string {

@@ -234,32 +234,28 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   });
   const movesBlocked = (): string | undefined => startsBlocked() ?? missed();
   const returns = createReturns({
+    ...deps,
     services,
     directives,
-    config,
     ledger: deps.currentLedger,
     members,
-    clock,
     nodeName,
     movesBlocked,
   });
   const drain = createDrain({
+    ...deps,
     returns,
     services,
     directives,
-    config,
     members,
-    clock,
     startsBlocked: movesBlocked,
-    perform: deps.perform,
     changed,
   });
-  const { leaving } = deps;
+
   /** Whether the witness would vote for the remaining nodes when others leave, or is not needed. */
   const witnessed = (): boolean => !deps.quorum.lacksWitness() || deps.quorum.isIndependent();
   const rebooting = createRebootCoordinator({
-    view,
-    config,
+    ...deps,
     quorum: verdict,
     witnessed,
     isShuttingDown: () => shutdown.current() !== undefined,
@@ -270,9 +266,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     refresh: (): void => stopFailures.check(),
     directives,
     drain,
-    leaving,
     nodeName,
-    clock,
   });
   const stopFailures = createStopFailures({
     ...deps,

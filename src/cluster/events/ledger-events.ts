@@ -22,6 +22,13 @@ import {
 import { failoverOf } from '#src/cluster/ledger/failover-id.ts';
 import { FENCE_RECORD, LET_IN_RECORD, type LetIn } from '#src/cluster/ledger/fence-record.ts';
 import {
+  drilledNode,
+  drillKey,
+  lastDrill,
+  ROLLING_REBOOT,
+  rollingReboot,
+} from '#src/cluster/ledger/planned-reboot-records.ts';
+import {
   type FenceRecord,
   isOpen,
   isServiceKey,
@@ -31,6 +38,7 @@ import {
 import { SHUTDOWN, SHUTDOWN_RECORD, type ShutdownRecord } from '#src/cluster/ledger/shutdown-record.ts';
 import { forcedOffEvent } from '#src/cluster/services/forced-off-reports.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
+import { drillText } from '#src/conditions/drill.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { JOINED, NODE_RECORD, newRecords, nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, LedgerRecord, NodeId, NodeRecord } from '#src/membership/types.ts';
@@ -38,7 +46,6 @@ import { establishedState, migrationPause } from '#src/resources/rules/service-r
 import { SERVICE_RECORD, stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { RecordKind } from '#src/wire/record-kind.ts';
-import { plannedRebootEvents } from './planned-reboot-events.ts';
 import { serviceMessage } from './service-message.ts';
 
 export interface EventDiff {
@@ -391,4 +398,36 @@ function configEvents(old: ConfigRecord | undefined, record: ConfigRecord): read
     events.push({ name: what === 'removed' ? 'config.removed' : 'config.followed', service, message, data });
   }
   return events;
+}
+
+/** The events for changes to the records of rolling reboots and drills. */
+function plannedRebootEvents(
+  key: string,
+  before: Ledger,
+  after: Ledger,
+  nodeName: (id: NodeId) => string,
+): readonly EventFields[] {
+  if (key === ROLLING_REBOOT) return rollingEvents(before, after);
+  const id = drilledNode(key);
+  if (id === undefined) return [];
+  const isWatchdog = key === drillKey(id, true);
+  const drill = lastDrill(after, id, isWatchdog);
+  if (drill === undefined || drill.at === lastDrill(before, id, isWatchdog)?.at) return [];
+  const node = nodeName(id);
+  return [
+    {
+      name: drill.failed === null ? 'fence.drill-passed' : 'fence.drill-failed',
+      node,
+      message: drillText(node, drill, isWatchdog),
+    },
+  ];
+}
+
+function rollingEvents(before: Ledger, after: Ledger): readonly EventFields[] {
+  const record = rollingReboot(after);
+  if (record === undefined || record.state === rollingReboot(before)?.state) return [];
+  if (record.state === 'failed')
+    return [{ name: 'cluster.reboot-failed', message: `the rolling reboot has stopped: ${record.failed}` }];
+  const outcome = { running: `was started${byWhom(record)}`, done: 'is complete', canceled: 'was canceled' };
+  return [{ name: 'cluster.reboot', message: `the rolling reboot ${outcome[record.state]}` }];
 }

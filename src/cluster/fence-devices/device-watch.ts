@@ -1,7 +1,7 @@
 /** Periodically checks whether other nodes' fence devices respond, and how quickly, to detect a broken one early. */
 import { sameJson } from '#src/base/json.ts';
 import { type Cancel, type Millis, pause } from '#src/base/ports.ts';
-import { createSharedRuns } from '#src/base/queue.ts';
+import { createSharedRuns, forEachLimited } from '#src/base/queue.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { DeviceFault, DeviceLatency } from '#src/cluster/ledger/device-records.ts';
 import type { FenceDevice, NodeConfig } from '#src/config/model.ts';
@@ -60,8 +60,7 @@ export interface DeviceWatch {
   stop(): void;
 }
 
-export interface DeviceWatchDeps extends Pick<NodeContext, 'config' | 'emit'> {
-  readonly self: NodeId;
+export interface DeviceWatchDeps extends Pick<NodeContext, 'config' | 'emit' | 'self'> {
   readonly catalog: AgentCatalog;
   readonly ports: AgentPorts;
   /** Whether the node is being fenced, in which case a check would only use up a BMC session. */
@@ -296,11 +295,7 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     for (const key of concluded) if (!keys.has(key)) concluded.delete(key);
     inheritDoubts(all);
     const queues = [...Map.groupBy(all, ({ device }) => device.name).values()];
-    const worker = async (): Promise<void> => {
-      for (let next = queues.shift(); next !== undefined; next = queues.shift())
-        await checkInTurn(next, runId);
-    };
-    await Promise.all(Array.from({ length: Math.min(MAX_CONCURRENT, queues.length) }, worker));
+    await forEachLimited(queues, MAX_CONCURRENT, (queue) => checkInTurn(queue, runId));
     if (runId !== run) return;
     complete = true;
     deps.changed();

@@ -19,7 +19,7 @@ import type { Incarnation, Ledger, Member, NodeId, NodeRecord } from '#src/membe
 import { returnsTo } from '#src/resources/flapping.ts';
 import { isOnItsWay } from '#src/resources/rules/relations.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
-import { mayRunOn, newEntry } from '#src/resources/rules/service-record.ts';
+import { mayBeOn, mayRunOn, newEntry } from '#src/resources/rules/service-record.ts';
 import { stepOrHold } from '#src/resources/rules/unmanaged.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { FormerHolder } from '#src/wire/witness-types.ts';
@@ -275,14 +275,10 @@ export function findDoubts(acceptances: readonly Acceptance[], merged: Ledger): 
   return acceptances.flatMap(({ member, services }) =>
     services
       .filter(
-        ({ state, service }) => state === 'may-run' && !isRecorded(serviceEntry(merged, service), member.id),
+        ({ state, service }) => state === 'may-run' && !mayBeOn(serviceEntry(merged, service), member.id),
       )
       .map(({ service }) => ({ service, node: member.id })),
   );
-}
-
-function isRecorded(entry: ServiceEntry | undefined, node: NodeId): boolean {
-  return entry !== undefined && mayRunOn(entry).includes(node);
 }
 
 /** Nodes that are lost in a new view of these members. */

@@ -18,19 +18,16 @@ import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
-import type { Epoch, NodeId } from '#src/membership/types.ts';
+import type { NodeId } from '#src/membership/types.ts';
 import { type Answering, createLockspaceNotes, type LockspaceNotes, NO_NOTES } from './notes.ts';
 
-export interface LockspaceKeeperDeps extends Pick<NodeContext, 'clock' | 'log' | 'config'> {
-  readonly self: NodeId;
-  /** The boot ID of this host. */
-  readonly boot: string;
+export interface LockspaceKeeperDeps
+  extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'self' | 'boot' | 'epoch'> {
   /** Whether anything in cluster.xml needs the lock manager. */
   readonly isNeeded: () => boolean;
   readonly lockManager: LockManager;
   readonly files: Files;
   readonly runDirectory: string;
-  readonly epoch: () => Epoch | undefined;
   /** See StallCheck.confirmed. */
   readonly confirmed: () => Promise<void> | undefined;
   /** Called when a local mount or unmount needs to join or leave a lockspace. */

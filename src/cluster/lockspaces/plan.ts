@@ -2,6 +2,7 @@
  * Decides which lockspaces need a new member list, based on the state of each node. A lockspace must never run while a
  * node that is not in its member list still has it, or with different member lists on two nodes.
  */
+import { sameItems } from '#src/base/json.ts';
 import type { Lockspace } from '#src/cluster/base/call-schemas.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
@@ -43,15 +44,10 @@ interface NodeLockspace extends Lockspace {
 }
 
 export function planLockspaces(input: LockspacesSeen): readonly LockspacePlan[] {
-  const all = new Map<string, NodeLockspace[]>();
-  for (const [node, lockspaces] of input.seen) {
-    for (const lockspace of lockspaces ?? []) {
-      const onNodes = all.get(lockspace.name) ?? [];
-      onNodes.push({ ...lockspace, node });
-      all.set(lockspace.name, onNodes);
-    }
-  }
-  return [...all]
+  const all = [...input.seen].flatMap(([node, lockspaces = []]) =>
+    lockspaces.map((one) => ({ ...one, node })),
+  );
+  return [...Map.groupBy(all, ({ name }) => name)]
     .map(([name, onNodes]) => planOne(name, onNodes, input))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
@@ -87,7 +83,7 @@ function planOne(
     fresh.length === 0 &&
     left.length === 0 &&
     stays.every(({ stopped, round }) => !stopped && compareRounds(round, last?.round) === 0) &&
-    sameNodes(last?.members ?? [], members);
+    sameItems(last?.members ?? [], members);
   const kind = isSettled ? 'settled' : waitsFor.length > 0 ? 'waits' : 'round';
   const isStopped = stays.some(({ stopped }) => stopped);
   return {
@@ -115,8 +111,4 @@ function nodesOf(onNodes: readonly NodeLockspace[]): readonly NodeId[] {
 
 function sorted(nodes: readonly NodeId[]): readonly NodeId[] {
   return nodes.toSorted((a, b) => a - b);
-}
-
-function sameNodes(a: readonly NodeId[], b: readonly NodeId[]): boolean {
-  return a.length === b.length && a.every((node, index) => node === b[index]);
 }

@@ -31,12 +31,12 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { needsCleanup } from './clean-up.ts';
 import { DUPLICATE_ATTEMPTS, pauseDuplicates } from './duplicates.ts';
 import { createMemoryBudget, type MemoryBudget, type MemoryFacts } from './memory-budget.ts';
-import { type Perform, withRetries } from './migration-runner.ts';
+import { type MigrationRunnerDeps, withRetries } from './migration-runner.ts';
 import type { MovingDeps } from './moves/mover.ts';
 import { oncePerBurst } from './once-per-burst.ts';
 import { pendingOrder } from './order-outcome.ts';
 import { createOrderRunner } from './order-runner.ts';
-import { createPlacement, type NodeFacts, type Placement } from './placer.ts';
+import { createPlacement, type NodeFacts, type Placement, type PlacingDeps } from './placer.ts';
 import { createRelocation, type Relocation } from './relocation.ts';
 
 /** Restrictions that an operator sets with these events. */
@@ -56,27 +56,17 @@ export interface ShutdownRules {
 export interface ServiceControllerDeps
   extends NodeFacts,
     MemoryFacts,
-    Pick<MovingDeps, 'evacuationReason'>,
+    Pick<MovingDeps, 'evacuationReason' | 'missed' | 'memberSince' | 'healthySince' | 'migratable'>,
+    Pick<PlacingDeps, 'startsBlocked'>,
+    Pick<MigrationRunnerDeps, 'perform' | 'reportMigrationProgress'>,
     Pick<NodeContext, 'clock' | 'log' | 'config'> {
   readonly ledger: Ledger;
   readonly submit: Submit;
-  readonly perform: Perform;
   readonly shutdown?: ShutdownRules;
-  /** Records for status why a migration has not finished. */
-  readonly reportMigrationProgress: (service: string, text: string) => void;
-  /**
-   * Why starts are blocked, if they are. `inPlace` asks about a restart on the same node, which is allowed despite a
-   * cluster lock or lost nodes.
-   */
-  readonly startsBlocked: (inPlace?: boolean) => string | undefined;
-  /** See MovingDeps. */
-  readonly missed: () => string | undefined;
   /** Whether the cluster is in maintenance, in which all services are treated as frozen. */
   readonly maintenance: () => boolean;
   /** Why the service cannot start until a new configuration has been applied to another service, if so. */
   readonly heldBack: (service: string) => string | undefined;
-  /** Whether the service can migrate live. */
-  readonly migratable: (service: ServiceConfig) => Migratable;
   /** Whether the service can be moved without Picket, as a guest can. If so, all members are probed before a start. */
   readonly canMoveExternally: (service: ServiceConfig) => boolean;
   readonly mustLend: (service: ServiceConfig) => boolean;
@@ -85,10 +75,6 @@ export interface ServiceControllerDeps
    * resolved before the service may start (S3).
    */
   readonly doubts: readonly Doubt[];
-  /** Since when each node has been a member, wall-clock ms. */
-  readonly memberSince: ReadonlyMap<NodeId, Millis>;
-  /** Since when the node has passed all checks that the service needs, wall-clock ms. */
-  readonly healthySince: (node: NodeId, service: ServiceConfig) => Millis;
   /** Called when an entry has been stored on all members or a doubt has been resolved. */
   readonly changed: () => void;
 }

@@ -3,16 +3,11 @@
  * does not reply is assumed to have no obstacle.
  */
 import type { DeviceObstacle } from '#src/cluster/base/call-schemas.ts';
-import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
 import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { NodeId } from '#src/membership/types.ts';
-
-export interface DeviceObstacleDeps extends Pick<NodeContext, 'config' | 'ledger'> {
-  readonly rpc: () => Pick<ClusterRpc, 'ask'>;
-}
+import type { GuestQueryDeps } from './only-copies.ts';
 
 export interface MoveObstacle extends DeviceObstacle {
   readonly service: string;
@@ -21,7 +16,7 @@ export interface MoveObstacle extends DeviceObstacle {
 
 /** What prevents the running guests of these services from moving to these nodes. Never rejects. */
 export async function deviceObstacles(
-  { config, ledger, rpc }: DeviceObstacleDeps,
+  { config, ledger, rpc }: GuestQueryDeps,
   services: readonly string[],
   targets: readonly NodeId[],
 ): Promise<readonly MoveObstacle[]> {

@@ -4,6 +4,7 @@
  */
 import type { PlannedMove } from '#src/api/types/move-plans.ts';
 import type { Clock } from '#src/base/ports.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { stopsFirst } from '#src/resources/rules/dependents.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
@@ -12,11 +13,9 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { REVIEW_AFTER_MS, type ServiceController, type ServiceControllerDeps } from './controller.ts';
 import { pendingOrder } from './order-outcome.ts';
 
-export interface DryRunDeps {
+export interface DryRunDeps extends Pick<NodeContext, 'clock' | 'nodeName'> {
   readonly services: Pick<ServiceController, 'copy'>;
-  readonly clock: Clock;
   readonly members: ReadonlySet<NodeId>;
-  readonly nodeName: (id: NodeId) => string;
   readonly standby: ServiceControllerDeps['standby'];
   /** Why that migration is known to fail. */
   readonly migrationFault: (service: string, from: NodeId, to: NodeId) => string | undefined;

@@ -13,7 +13,7 @@ import { onlyCopyText, rescueAdvice } from '#src/conditions/deleted-image.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 
-export interface StopCheckDeps extends Pick<NodeContext, 'config' | 'ledger'> {
+export interface GuestQueryDeps extends Pick<NodeContext, 'config' | 'ledger'> {
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
 }
 
@@ -22,7 +22,7 @@ type Selection = (service: string, node: string) => boolean;
 
 /** Why the selected guests must keep running. Never rejects. */
 export async function onlyCopyRefusal(
-  { config, ledger, rpc }: StopCheckDeps,
+  { config, ledger, rpc }: GuestQueryDeps,
   isSelected: Selection = () => true,
 ): Promise<CommandResult | undefined> {
   const requests = [...guestsOf(config())].map(async ([guest, { service }]) => {

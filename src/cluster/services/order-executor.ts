@@ -13,6 +13,7 @@ import { sameEpoch } from '#src/membership/epoch.ts';
 import { newRecords, nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, Member, NodeId, ServiceReport } from '#src/membership/types.ts';
 import type { LocalServices, TreeResult } from '#src/resources/node/local-types.ts';
+import { treeFailure } from '#src/resources/node/tree-runner.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import type { LocalState, ServiceEntry } from '#src/resources/service-entry.ts';
 import type { Operation } from '#src/wire/frame-types.ts';
@@ -20,15 +21,12 @@ import type { Reply, Request } from '#src/wire/frames.ts';
 import { createForcedOffReports } from './forced-off-reports.ts';
 import { createPartReports } from './part-reports.ts';
 
-export interface OrderExecutorDeps extends Pick<NodeContext, 'clock' | 'log' | 'emit' | 'nodeName'> {
-  readonly self: NodeId;
-  readonly boot: string;
+export interface OrderExecutorDeps
+  extends Pick<NodeContext, 'clock' | 'log' | 'emit' | 'nodeName' | 'self' | 'boot' | 'sendReport'> {
   readonly agreement: () => Agreement;
   readonly local: LocalServices;
   readonly services: () => readonly string[];
   readonly target: (node: NodeId) => MigrationTarget | undefined;
-  /** Sends a report to the coordinator. Resolves with false on failure. */
-  readonly sendReport: (report: Extract<Request, { type: 'report' }>) => Promise<boolean>;
   /** See StallCheck.confirmed. */
   readonly confirmed: () => Promise<void> | undefined;
   readonly restarting: () => boolean;
@@ -149,7 +147,8 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
         );
       case 'migrate': {
         const target = deps.target(to);
-        if (target === undefined) return Promise.resolve(unknownTarget(to));
+        if (target === undefined)
+          return Promise.resolve(treeFailure(`node ${to} is not listed in the local cluster.xml`));
         failures.delete(service);
         return local.migrate(service, target);
       }
@@ -329,9 +328,4 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
     partsChanged: parts.check,
     forcedOff: forcedOff.add,
   };
-}
-
-function unknownTarget(node: NodeId): TreeResult {
-  const reason = `node ${node} is not listed in the local cluster.xml`;
-  return { ok: false, reason, dropped: false };
 }

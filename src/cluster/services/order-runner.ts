@@ -4,33 +4,29 @@
  * node. A start or a migration waits for the services that yield the node, and until no other member may be running the
  * service. That is checked here because a restart in place skips placement.
  */
-import { type Clock, type Millis, pause } from '#src/base/ports.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { Order, ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { wantsStart } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { DUPLICATE_ATTEMPTS } from './duplicates.ts';
-import { acceptOnTarget, createMigrationRunner, type Perform, withRetries } from './migration-runner.ts';
+import {
+  acceptOnTarget,
+  createMigrationRunner,
+  type MigrationRunnerDeps,
+  withRetries,
+} from './migration-runner.ts';
 import { oncePerBurst } from './once-per-burst.ts';
 import { type PlainOrder, readOutcome } from './order-outcome.ts';
 import { createStartBatches } from './start-batches.ts';
 
-export interface OrderRunnerDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeName'> {
-  readonly perform: Perform;
-  /** Records for status why a migration has not finished. */
-  readonly reportMigrationProgress: (service: string, text: string) => void;
-  readonly members: ReadonlySet<NodeId>;
-  /** See MigrationRunnerDeps. */
-  readonly isLeaving?: (node: NodeId) => boolean;
-  readonly whyUnready?: (node: NodeId, service: string) => string | undefined;
+export interface OrderRunnerDeps extends MigrationRunnerDeps {
   /** Whether the service is in cluster.xml. */
   readonly known: (service: string) => boolean;
   readonly entry: (service: string) => ServiceEntry | undefined;
   readonly maintenance: () => boolean;
   readonly canMoveExternally: (service: string) => boolean;
-  readonly mustLend: (service: string) => boolean;
   /** The services that must stop on the node before this one, as text. */
   readonly stopsFirst: (service: string, node: NodeId) => readonly string[];
   /** The services that must leave the node before this one arrives, and why that is impossible, if it is. */
@@ -69,12 +65,6 @@ export interface OrderRunner {
 
 /** The delay before a member that did not reply is asked for the outcome of a command. */
 const RETRY_MS = 500;
-
-interface ExternalMovesDeps {
-  readonly perform: Perform;
-  readonly members: ReadonlySet<NodeId>;
-  readonly clock: Clock;
-}
 
 /**
  * How long a member is probed again if it cannot determine the guest's state. The limit keeps a hung libvirt on one
@@ -363,7 +353,7 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
  * member that runs the service, or undefined if there is none or `current` returns false. Never rejects.
  */
 export async function findMovedExternally(
-  { perform, members, clock }: ExternalMovesDeps,
+  { perform, members, clock }: Pick<MigrationRunnerDeps, 'perform' | 'members' | 'clock'>,
   service: string,
   node: NodeId,
   current: () => boolean,

@@ -2,21 +2,16 @@
  * Reports to the coordinator which resources of the local services are down, and repeats the report until the ledger
  * matches. The report therefore survives a lost message, a view change, and the exit of either daemon.
  */
-import type { Cancel, Clock, Millis } from '#src/base/ports.ts';
+import type { Cancel, Millis } from '#src/base/ports.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
-import type { NodeId } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { ServicePart } from '#src/resources/service-entry.ts';
-import type { Request } from '#src/wire/frames.ts';
 
-export interface PartReportsDeps {
-  readonly self: NodeId;
+export interface PartReportsDeps extends Pick<NodeContext, 'self' | 'clock' | 'sendReport'> {
   readonly agreement: () => Agreement;
   readonly local: Pick<LocalServices, 'parts'>;
-  /** Sends a report to the coordinator. Resolves with false on failure. */
-  readonly sendReport: (report: Extract<Request, { type: 'report' }>) => Promise<boolean>;
-  readonly clock: Clock;
 }
 
 const RESEND_MS: Millis = 1_000;

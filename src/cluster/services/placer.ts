@@ -18,6 +18,7 @@ import { choiceOf } from '#src/resources/rules/choice.ts';
 import { frozenAbove, groupedDependencies } from '#src/resources/rules/dependents.ts';
 import { failureStanding } from '#src/resources/rules/failed-starts.ts';
 import {
+  ALONE,
   awaited,
   best,
   explain,
@@ -505,4 +506,3 @@ export function createPlacement(deps: PlacingDeps): Placement {
 }
 
 const NO_NODES: ReadonlySet<NodeId> = new Set();
-const ALONE: Surroundings = { objections: [], company: 0, strands: 0 };

@@ -39,7 +39,7 @@ export function createRelocation(deps: MovingDeps): Relocation {
   const { moveFromUnhealthy, evacuate } = createHealthMoves(deps, mover);
   const { withdrawDependents, reunite, resolveConflict, gatherElsewhere } = createRelationMoves(deps, mover);
   const { failBack, failbackAt } = createFailbackMoves(deps, mover);
-  const { giveWay, fetchDependencies } = createYieldMoves({ ...deps, ...mover, withdrawDependents });
+  const { giveWay, fetchDependencies } = createYieldMoves(deps, mover, withdrawDependents);
 
   return {
     atOnce() {

@@ -3,26 +3,23 @@
  * coordinator. The coordinator does not act on the report alone, but probes the service again first (order-runner.ts).
  */
 import type { StrayCopy } from '#src/api/types/doctor.ts';
-import { type Clock, type Millis, waitAtMost } from '#src/base/ports.ts';
-import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import { type Millis, waitAtMost } from '#src/base/ports.ts';
+import { forEachLimited } from '#src/base/queue.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
-import type { NodeId } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { createSlots } from '#src/resources/node/slots.ts';
 import { isSettledWithout } from '#src/resources/rules/service-record.ts';
 
-export interface StrayWatchDeps {
-  readonly self: NodeId;
+export interface StrayWatchDeps extends Pick<NodeContext, 'self' | 'clock' | 'sendReport'> {
   readonly services: () => readonly ServiceConfig[];
   readonly agreement: () => Pick<Agreement, 'ledger' | 'activeView'>;
   readonly local: Pick<LocalServices, 'findStrays'>;
   /** Whether a configuration change is about to move a resource from another service to this one. */
   readonly isHeldBack: (service: string) => boolean;
-  readonly sendReport: ClusterRpc['sendReport'];
-  readonly clock: Clock;
 }
 
 export interface StrayWatch {
@@ -95,16 +92,13 @@ export function createStrayWatch(deps: StrayWatchDeps): StrayWatch {
     },
     async scan(limit) {
       const found: StrayCopy[] = [];
-      const queue = deps.services().values();
       const over = new AbortController();
-      const workers = Array.from({ length: MAX_PARALLEL }, async () => {
-        for (const { id } of queue) {
-          if (over.signal.aborted) return;
-          const resources = await find(id);
-          if (resources.length > 0) found.push({ service: id, resources });
-        }
+      const scanned = forEachLimited(deps.services(), MAX_PARALLEL, async ({ id }) => {
+        if (over.signal.aborted) return;
+        const resources = await find(id);
+        if (resources.length > 0) found.push({ service: id, resources });
       });
-      const isComplete = (await waitAtMost(clock, limit, Promise.all(workers))) !== undefined;
+      const isComplete = (await waitAtMost(clock, limit, scanned)) !== undefined;
       over.abort();
       return { strays: [...found], isComplete };
     },

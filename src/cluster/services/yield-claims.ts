@@ -9,7 +9,7 @@ import { awayFrom } from '#src/resources/rules/home.ts';
 import { awaited, type NodeRank, type Surroundings } from '#src/resources/rules/placement.ts';
 import type { Objection } from '#src/resources/rules/relations.ts';
 import type { ServiceIndex } from '#src/resources/rules/service-index.ts';
-import { mayRunOn, wantsStart } from '#src/resources/rules/service-record.ts';
+import { mayBeOn, wantsStart } from '#src/resources/rules/service-record.ts';
 import { displacedBy } from '#src/resources/rules/yielding.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
@@ -93,10 +93,7 @@ export function createYieldClaims({ index, nodeName, ranks, clearsSoon }: YieldC
       ...new Set(services.flatMap((one) => withInherited(index().services, one).yieldsTo)),
     ];
     const prospects = new Map(above(group).map((id) => [id, prospectOf(id)]));
-    const isOn = (id: string, node: NodeId): boolean => {
-      const other = index().entry(id);
-      return other !== undefined && mayRunOn(other).includes(node);
-    };
+    const isOn = (id: string, node: NodeId): boolean => mayBeOn(index().entry(id), node);
     const failures = entry.state !== 'started' ? entry.failedOn : live === true ? (entry.notTo ?? []) : [];
     return (node) => {
       const found: Objection[] = [];

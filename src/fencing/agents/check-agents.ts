@@ -3,6 +3,7 @@
  * attributes. Only `metadata` and `validate-all` are called, so no device is contacted.
  */
 import type { Millis } from '#src/base/ports.ts';
+import { forEachLimited } from '#src/base/queue.ts';
 import type { Distribution } from '#src/conditions/packages.ts';
 import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
 import { idleAgent } from '#src/config/fencing/idle-agents.ts';
@@ -39,7 +40,7 @@ export async function checkAgents(
     (agent) => idleAgent(agent) === undefined,
   );
   const described = new Map<string, AgentDescription>();
-  const describing = each(names.filter(isSafeToQuery), async (agent) => {
+  const describing = forEachLimited(names.filter(isSafeToQuery), CONCURRENCY, async (agent) => {
     described.set(agent, await describeAgent(ports, agent));
   });
   const canValidate = ({ device }: DeviceUse): boolean => {
@@ -165,7 +166,7 @@ async function validateAll(
 ): Promise<ReadonlyMap<string, Validation>> {
   const once = new Map(uses.map((use) => [keyOf(use), use]));
   const validated = new Map<string, Validation>();
-  await each([...once], async ([key, use]) => {
+  await forEachLimited(once, CONCURRENCY, async ([key, use]) => {
     const device = { ...use.device, timeout: VALIDATE_TIMEOUT };
     const answer = await driverOf(device.agent).ask(ports, device, 'validate-all', use.node);
     logAnswer(ports.log, device, 'validate-all', use.node, answer);
@@ -202,12 +203,4 @@ function reportRefusal(
 
 function countErrors({ list }: Problems): number {
   return list.filter(({ severity }) => severity === 'error').length;
-}
-
-async function each<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
-  const waiting = [...items];
-  const worker = async (): Promise<void> => {
-    for (let item = waiting.shift(); item !== undefined; item = waiting.shift()) await work(item);
-  };
-  await Promise.all(Array.from({ length: CONCURRENCY }, worker));
 }

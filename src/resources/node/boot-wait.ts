@@ -5,8 +5,8 @@
 import { type Clock, type Millis, pause } from '#src/base/ports.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
+import type { Local } from './local-machine.ts';
 import type { TreeResult } from './local-types.ts';
-import type { Local } from './order-performer.ts';
 import type { ResourceRunner } from './resource-runner.ts';
 import { treeFailure } from './tree-runner.ts';
 

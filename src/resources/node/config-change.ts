@@ -6,55 +6,39 @@
 import type { AgentRegistry } from '#src/config/agent.ts';
 import { type ServiceDelta, serviceDelta } from '#src/config/delta.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import type { LocalPhase } from './local-machine.ts';
+import { type Local, step } from './local-machine.ts';
 import type { TreeResult } from './local-types.ts';
 import type { Monitoring } from './monitoring.ts';
 import type { Work } from './resource-runner.ts';
-import { type StopResult, startAll, stopAll, type TreeDeps } from './tree-runner.ts';
+import { forgetParts, isDown } from './subtree-state.ts';
+import { type StopResult, startAll, stopAll, type TreeDeps, treeFailure } from './tree-runner.ts';
 
-export interface Changing {
-  readonly id: string;
-  readonly phase: LocalPhase;
-  active: ServiceConfig | undefined;
-}
-
-export interface ChangerDeps<S extends Changing> {
+export interface ChangerDeps {
   readonly registry: AgentRegistry;
   readonly trees: TreeDeps;
   readonly monitoring: Pick<Monitoring, 'end'>;
   readonly configured: (id: string) => ServiceConfig | undefined;
-  /** Called when a resource is in an undefined state, which only a stop of the whole service can resolve. */
-  readonly broken: (service: S) => void;
-  /** Called with the resources (`type:name`) that were just stopped or started. */
-  readonly touched: (service: S, resources: readonly string[]) => void;
-  /** Whether the resource is nested in an independent resource that is down, and must therefore stay down. */
-  readonly isDown: (service: S, resource: ResourceConfig) => boolean;
   /** Starts monitoring `active`, beginning with an immediate check. */
-  readonly monitor: (service: S) => void;
+  readonly monitor: (service: Local) => void;
 }
 
-export interface Changer<S extends Changing> {
+export interface Changer {
   /**
    * Stops the resources that the current configuration removes or changes, and leaves the others in `active`. Does
    * nothing if the service is not running or has nothing to stop.
    */
-  shrink(service: S, work: Work): Promise<StopResult>;
+  shrink(service: Local, work: Work): Promise<StopResult>;
   /** Starts the configured resources that are not running yet. Fails if others must be stopped first. */
-  grow(service: S, work: Work): Promise<TreeResult>;
+  grow(service: Local, work: Work): Promise<TreeResult>;
 }
 
 const DONE: TreeResult = { ok: true };
 
-export function createChanger<S extends Changing>(deps: ChangerDeps<S>): Changer<S> {
-  function delta(service: S): ServiceDelta | undefined {
+export function createChanger(deps: ChangerDeps): Changer {
+  function delta(service: Local): ServiceDelta | undefined {
     const now = deps.configured(service.id);
     if (service.phase !== 'running' || service.active === undefined || now === undefined) return undefined;
     return serviceDelta(service.active, now, deps.registry);
-  }
-
-  function failed(service: S, result: TreeResult): TreeResult {
-    deps.broken(service);
-    return result;
   }
 
   return {
@@ -65,7 +49,7 @@ export function createChanger<S extends Changing>(deps: ChangerDeps<S>): Changer
       await deps.monitoring.end(service.id);
       const result = await stopAll(deps.trees, stop, work);
       if (!result.ok) return result.leftRunning ? result : failed(service, result);
-      deps.touched(service, ids(stop));
+      forgetParts(service.subtrees, ids(stop));
       service.active = without(active, new Set(stop));
       deps.monitor(service);
       return DONE;
@@ -75,19 +59,17 @@ export function createChanger<S extends Changing>(deps: ChangerDeps<S>): Changer
       const now = deps.configured(service.id);
       if (found === undefined || now === undefined) return DONE;
       if (found.stop.length > 0) {
-        return failed(service, {
-          ok: false,
-          reason: `${ids(found.stop).join(', ')} must be stopped before the remaining resources can start`,
-          dropped: false,
-        });
+        const reason = `${ids(found.stop).join(', ')} must be stopped before the remaining resources can start`;
+        return failed(service, treeFailure(reason));
       }
       // From this point, a stop must also cover the resources that are being started.
       service.active = now;
-      const start = found.start.filter((resource) => !deps.isDown(service, resource));
+      // A resource that is nested in an independent resource that is down must stay down.
+      const start = found.start.filter((resource) => !isDown(service.subtrees, now, resource));
       if (start.length > 0) {
         const result = await startAll(deps.trees, start, work);
         if (!result.ok) return failed(service, result);
-        deps.touched(service, ids(start));
+        forgetParts(service.subtrees, ids(start));
       }
       deps.monitor(service);
       return DONE;
@@ -111,4 +93,10 @@ function without(service: ServiceConfig, gone: ReadonlySet<ResourceConfig>): Ser
       .filter((resource) => !gone.has(resource))
       .map((resource) => ({ ...resource, children: keep(resource.children) }));
   return { ...service, resources: keep(service.resources) };
+}
+
+/** A resource is in an undefined state, which only a stop of the whole service can resolve. */
+function failed(service: Local, result: TreeResult): TreeResult {
+  step(service, 'resource-failed');
+  return result;
 }

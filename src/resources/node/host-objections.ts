@@ -1,5 +1,6 @@
 /** Detects conflicts between new services and this host, such as a service address that belongs to the host. */
 import type { Clock } from '#src/base/ports.ts';
+import { forEachLimited } from '#src/base/queue.ts';
 import { mapInSlices, startSlices } from '#src/base/time-slices.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
@@ -30,14 +31,10 @@ export async function hostObjections(
   const asked = changed.flat();
   const nextSlice = startSlices(clock);
   const reasons: (string | undefined)[] = [];
-  const left = asked.entries();
-  const worker = async (): Promise<void> => {
-    for (const [index, { service, resource }] of left) {
-      await nextSlice();
-      reasons[index] = await runner.objection(service, resource);
-    }
-  };
-  await Promise.all(Array.from({ length: CONCURRENCY }, worker));
+  await forEachLimited(asked.entries(), CONCURRENCY, async ([index, { service, resource }]) => {
+    await nextSlice();
+    reasons[index] = await runner.objection(service, resource);
+  });
   return asked.flatMap((one, index) => {
     const why = reasons[index];
     return why === undefined ? [] : [{ ...one, why }];

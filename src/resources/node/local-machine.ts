@@ -3,7 +3,10 @@
  * `stopped`. Every failure leads to a state in which the service may be running.
  */
 import { setup, transition } from 'xstate';
+import type { ServiceConfig } from '#src/config/model.ts';
 import type { LocalState } from '#src/resources/service-entry.ts';
+import type { OrderQueue } from './order-queue.ts';
+import type { SubtreeState } from './subtree-state.ts';
 
 export type LocalPhase =
   'unknown' | 'stopped' | 'starting' | 'running' | 'leaving' | 'awaited' | 'broken' | 'stopping' | 'stuck';
@@ -88,4 +91,26 @@ export function reportedState(phase: LocalPhase): LocalState {
     case 'stuck':
       return 'may-run';
   }
+}
+
+export interface Local {
+  readonly id: string;
+  readonly orders: OrderQueue;
+  phase: LocalPhase;
+  frozen: boolean;
+  /** See TreeProbe.assumed. Applies to the last probe. */
+  assumed: boolean;
+  /** The configuration with which the service was started or found; undefined if it is stopped. */
+  active: ServiceConfig | undefined;
+  /** The last failure that a monitor reported, with the name of the resource. */
+  failure?: string | undefined;
+  /** The number of callers that wait for a stop that is not graceful. */
+  forcedStops: number;
+  /** The state of the service's independent resources. */
+  readonly subtrees: SubtreeState;
+}
+
+export function step(service: Local, type: LocalStep['type']): void {
+  service.phase = advance(service.phase, type);
+  if (service.phase !== 'broken') service.failure = undefined;
 }

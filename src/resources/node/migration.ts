@@ -7,48 +7,41 @@ import type { GuestAction, Switchover } from '#src/config/agent.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import type { Migrant } from '#src/resources/migratable.ts';
-import type { LocalPhase, LocalStep } from './local-machine.ts';
+import { type Local, step } from './local-machine.ts';
 import type { ProbeResult, TreeResult } from './local-types.ts';
 import type { Monitoring } from './monitoring.ts';
 import type { Order } from './order-queue.ts';
 import type { ResourceRunner, Work } from './resource-runner.ts';
 import { treeFailure } from './tree-runner.ts';
 
-export interface Migrating {
-  readonly id: string;
-  readonly phase: LocalPhase;
-  active: ServiceConfig | undefined;
-}
-
-export interface LocalMigrationDeps<S extends Migrating> {
+export interface LocalMigrationDeps {
   readonly runner: Pick<ResourceRunner, 'share' | 'prepare' | 'migrate'>;
   readonly migrant: (service: ServiceConfig) => Migrant | undefined;
   readonly monitoring: Pick<Monitoring, 'end'>;
   /** Returns the service as configured when the command arrived, which is how it runs on the source. */
-  readonly startsAs: (service: S, order: Order) => ServiceConfig | undefined;
-  readonly step: (service: S, type: LocalStep['type']) => void;
-  readonly probeService: (service: S, order: Order) => Promise<ProbeResult>;
-  readonly work: (service: S, order: Order, groups: ProcessId[]) => Work;
+  readonly startsAs: (service: Local, order: Order) => ServiceConfig | undefined;
+  readonly probeService: (service: Local, order: Order) => Promise<ProbeResult>;
+  readonly work: (service: Local, order: Order, groups: ProcessId[]) => Work;
   /** Records a configuration that changed while the command was queued, which the next daemon needs after a crash. */
-  readonly noteConfig: (service: S, order: Order) => Promise<void>;
+  readonly noteConfig: (service: Local, order: Order) => Promise<void>;
   /** Called when the operation ends. The service may be running here, as may a program that survived SIGKILL. */
-  readonly ended: (service: S, order: Order, groups: readonly ProcessId[]) => void;
+  readonly ended: (service: Local, order: Order, groups: readonly ProcessId[]) => void;
 }
 
-export interface LocalMigration<S extends Migrating> {
+export interface LocalMigration {
   /** `problem` is the reason why the command could not be journaled. */
-  prepare(service: S, order: Order, problem: string | undefined): Promise<TreeResult>;
-  migrate(service: S, order: Order, problem: string | undefined): Promise<TreeResult>;
+  prepare(service: Local, order: Order, problem: string | undefined): Promise<TreeResult>;
+  migrate(service: Local, order: Order, problem: string | undefined): Promise<TreeResult>;
 }
 
 const NOT_MIGRATABLE = 'this version of Picket cannot migrate the service as it is configured on that node';
 const INTERRUPTED = 'interrupted by a stop';
 
-export function createLocalMigration<S extends Migrating>(deps: LocalMigrationDeps<S>): LocalMigration<S> {
-  const { runner, step } = deps;
+export function createLocalMigration(deps: LocalMigrationDeps): LocalMigration {
+  const { runner } = deps;
 
   async function prepare(
-    service: S,
+    service: Local,
     order: Order,
     problem: string | undefined,
     groups: ProcessId[],
@@ -79,7 +72,7 @@ export function createLocalMigration<S extends Migrating>(deps: LocalMigrationDe
   }
 
   async function migrate(
-    service: S,
+    service: Local,
     order: Order,
     problem: string | undefined,
     groups: ProcessId[],
@@ -142,7 +135,7 @@ export function untilHandover(
 export async function lendStorage(
   runner: Pick<ResourceRunner, 'lend'>,
   migrant: (service: ServiceConfig) => Migrant | undefined,
-  { id, active }: Pick<Migrating, 'id' | 'active'>,
+  { id, active }: Pick<Local, 'id' | 'active'>,
 ): Promise<TreeResult> {
   for (const resource of (active && migrant(active)?.underlying) ?? []) {
     const lent = await runner.lend(id, resource);

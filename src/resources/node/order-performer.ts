@@ -7,16 +7,16 @@ import { migrantOf } from '#src/resources/migratable.ts';
 import type { ServiceState } from '#src/resources/service-entry.ts';
 import { createChanger, isTouched } from './config-change.ts';
 import type { NotedOperation } from './journal-format.ts';
-import { advance, INITIAL, type LocalPhase, type LocalStep } from './local-machine.ts';
+import { INITIAL, type Local, type LocalPhase, step } from './local-machine.ts';
 import type { LocalDeps, ProbeResult, TreeResult } from './local-types.ts';
 import { createLocalMigration } from './migration.ts';
 import type { Monitoring } from './monitoring.ts';
 import type { OperationJournal } from './operation-journal.ts';
-import { isProbeCommand, type Order, type OrderQueue, type OrderResult } from './order-queue.ts';
+import { isProbeCommand, type Order, type OrderResult } from './order-queue.ts';
 import { terminateOrphans } from './orphans.ts';
 import type { Work } from './resource-runner.ts';
 import { createSubtreeRecovery, type SubtreeRecovery } from './subtree-recovery.ts';
-import { cancelRetries, forgetParts, isDown, resetSubtrees, type SubtreeState } from './subtree-state.ts';
+import { cancelRetries, isDown, resetSubtrees } from './subtree-state.ts';
 import { probeTree } from './tree-probe.ts';
 import {
   type StopResult,
@@ -27,23 +27,6 @@ import {
   type TreeDeps,
   treeFailure,
 } from './tree-runner.ts';
-
-export interface Local {
-  readonly id: string;
-  readonly orders: OrderQueue;
-  phase: LocalPhase;
-  frozen: boolean;
-  /** See TreeProbe.assumed. Applies to the last probe. */
-  assumed: boolean;
-  /** The configuration with which the service was started or found; undefined if it is stopped. */
-  active: ServiceConfig | undefined;
-  /** The last failure that a monitor reported, with the name of the resource. */
-  failure?: string | undefined;
-  /** The number of callers that wait for a stop that is not graceful. */
-  forcedStops: number;
-  /** The state of the service's independent resources. */
-  readonly subtrees: SubtreeState;
-}
 
 export interface PerformerDeps {
   readonly local: LocalDeps;
@@ -60,14 +43,9 @@ export interface Performer {
   perform(service: Local, order: Order, problem: string | undefined): Promise<OrderResult>;
   /** Starts monitoring, unless the service is frozen or not running. */
   monitor(service: Local, first: 'interval' | 'now'): void;
-  readonly recovery: Pick<SubtreeRecovery<Local>, 'failed' | 'adopt'>;
+  readonly recovery: Pick<SubtreeRecovery, 'failed' | 'adopt'>;
   /** See LocalServices.recover. */
   recover(): Promise<void>;
-}
-
-export function step(service: Local, type: LocalStep['type']): void {
-  service.phase = advance(service.phase, type);
-  if (service.phase !== 'broken') service.failure = undefined;
 }
 
 /**
@@ -85,17 +63,14 @@ export function createPerformer(deps: PerformerDeps): Performer {
   const { runner } = trees;
   /** Operations whose processes could not be killed: leftovers of an earlier daemon, and starts hung in the kernel. */
   let orphaned: readonly NotedOperation[] = [];
-  const changer = createChanger<Local>({
+  const changer = createChanger({
     registry,
     trees,
     monitoring,
     configured,
-    broken: (service) => step(service, 'resource-failed'),
-    touched: ({ subtrees }, names) => forgetParts(subtrees, names),
-    isDown: ({ subtrees, active }, resource) => active !== undefined && isDown(subtrees, active, resource),
     monitor: (service) => monitor(service, 'now'),
   });
-  const recovery = createSubtreeRecovery<Local>({
+  const recovery = createSubtreeRecovery({
     trees,
     monitoring,
     work,
@@ -107,12 +82,11 @@ export function createPerformer(deps: PerformerDeps): Performer {
     reported,
   });
   const { monitor } = recovery;
-  const migration = createLocalMigration<Local>({
+  const migration = createLocalMigration({
     runner,
     migrant: (config) => migrantOf(config, registry),
     monitoring,
     startsAs,
-    step,
     probeService,
     work,
     noteConfig,

@@ -14,13 +14,8 @@ export function markedCommands(
   noted: (process: ProcessId) => void,
 ): Commands {
   return {
-    alive: (process) => commands.alive(process),
-    groupAlive: (process) => commands.groupAlive(process),
-    signalGroup: (process, signal) => commands.signalGroup(process, signal),
     // Followed programs and connections do not outlive the daemon, so they need no mark.
-    follow: (program, line, ended) => commands.follow(program, line, ended),
-    dial: commands.dial,
-    connect: (remote, timeout, cancel) => commands.connect(remote, timeout, cancel),
+    ...commands,
     launch: (spec, exited) => commands.launch({ ...spec, env: { ...spec.env, [MARK]: mark } }, exited),
     run: (command, cancel) =>
       commands.run(

@@ -1,5 +1,5 @@
 /** Runs one operation of a resource through its agent, enforces the timeout and marks the processes. */
-import { type Clock, type Commands, errorMessage, type Millis, type ProcessId } from '#src/base/ports.ts';
+import { type Clock, type Commands, errorMessage, type Millis } from '#src/base/ports.ts';
 import type {
   Agent,
   AgentTiming,
@@ -23,27 +23,16 @@ const RESTORE_MS = 90_000;
 const CHECK_MS = 15_000;
 const NOTHING: OperationResult = { ok: true };
 
-export interface Work {
-  readonly service: string;
+export interface Work extends Pick<Operation, 'service' | 'cancel' | 'started' | 'units' | 'isGraceful'> {
   /** The id of the operation in the journal. */
   readonly mark: string;
-  readonly cancel: AbortSignal;
-  readonly started: (process: ProcessId) => void;
-  /** See Operation.units. */
-  readonly units?: readonly string[];
-  /** See Operation.isGraceful. */
-  readonly isGraceful?: () => boolean;
   readonly admit?: Order['admit'];
   readonly sleep?: Order['sleep'];
 }
 
 /** The purpose of a check. See Operation. */
-export interface ProbeKind {
+export interface ProbeKind extends Pick<Operation, 'periodic' | 'unseen' | 'expected' | 'passive'> {
   readonly probe: boolean;
-  readonly periodic?: boolean;
-  readonly unseen?: boolean;
-  readonly expected?: boolean;
-  readonly passive?: boolean;
   readonly leftFor?: MigrationTarget | undefined;
 }
 

@@ -7,55 +7,51 @@
  * because a stop of the whole service either stops that subtree or fails.
  */
 import type { Millis, ProcessId } from '#src/base/ports.ts';
-import type { ServiceConfig } from '#src/config/model.ts';
 import { stopOrderOf } from '#src/config/resources/order.ts';
 import { chooseForSubtree, type Place, placesOf, subtreeOf } from '#src/resources/independent.ts';
 import type { ServicePart } from '#src/resources/service-entry.ts';
-import type { LocalPhase } from './local-machine.ts';
+import type { Local } from './local-machine.ts';
 import type { LocalEvent, TreeResult } from './local-types.ts';
 import type { Monitoring } from './monitoring.ts';
 import type { Order } from './order-queue.ts';
 import type { Work } from './resource-runner.ts';
-import { type SubtreeState, setPart, unwatched } from './subtree-state.ts';
+import { setPart, unwatched } from './subtree-state.ts';
 import { startAll, stopAll, type TreeDeps, treeFailure } from './tree-runner.ts';
 
-/** The fields of a local service that recovery needs. */
-export interface Recoverable {
-  readonly id: string;
-  readonly phase: LocalPhase;
-  readonly frozen: boolean;
-  readonly active: ServiceConfig | undefined;
-  readonly subtrees: SubtreeState;
-}
-
-export interface RecoveryDeps<S extends Recoverable> {
+export interface RecoveryDeps {
   readonly trees: TreeDeps;
   readonly monitoring: Monitoring;
-  readonly work: (service: S, order: Order, groups: ProcessId[]) => Work;
+  readonly work: (service: Local, order: Order, groups: ProcessId[]) => Work;
   /** Records a process of a failed start that survived SIGKILL. */
-  readonly noteHanging: (service: S, order: Order, groups: readonly ProcessId[]) => void;
+  readonly noteHanging: (service: Local, order: Order, groups: readonly ProcessId[]) => void;
   /** Describes any leftover operations of the service. While one exists, a successful stop proves nothing. */
   readonly leftoverOperations: (id: string) => Promise<string | undefined>;
   /** Whether this node is certain that it still owns the service. */
-  readonly mayRestartResources: (service: S) => boolean;
-  readonly scheduleRecovery: (service: S) => void;
-  readonly serviceFailed: (service: S, resource: string, reason: string, poweredOff?: true) => void;
+  readonly mayRestartResources: (service: Local) => boolean;
+  readonly scheduleRecovery: (service: Local) => void;
+  readonly serviceFailed: (service: Local, resource: string, reason: string, poweredOff?: true) => void;
   readonly reported: (event: LocalEvent) => void;
 }
 
-export interface SubtreeRecovery<S extends Recoverable> {
+export interface SubtreeRecovery {
   /** Called when a resource (Place.name) has failed and is no longer monitored. */
-  failed(service: S, name: string, reason: string, poweredOff?: true): void;
+  failed(service: Local, name: string, reason: string, poweredOff?: true): void;
   /** Handles all pending failures. `problem` is the reason why the command could not be journaled. */
-  recover(service: S, order: Order, problem: string | undefined): Promise<void>;
+  recover(service: Local, order: Order, problem: string | undefined): Promise<void>;
   /** Restarts all resources that are down, at an operator's request. Succeeds if none remains down. */
-  convalesce(service: S, order: Order, problem: string | undefined): Promise<TreeResult>;
+  convalesce(service: Local, order: Order, problem: string | undefined): Promise<TreeResult>;
   /** Skips a non-critical resource that failed during the start of the service. */
-  leave(service: S, order: Order, groups: readonly ProcessId[], root: Place, reason: string): Promise<void>;
+  leave(
+    service: Local,
+    order: Order,
+    groups: readonly ProcessId[],
+    root: Place,
+    reason: string,
+  ): Promise<void>;
   /** Adopts a service that was found running, with the parts that the ledger records as down. */
-  adopt(service: S, parts: readonly ServicePart[]): void;
+  adopt(service: Local, parts: readonly ServicePart[]): void;
   /** Starts monitoring the resources that should run, and schedules retries for those that failed to start. */
-  monitor(service: S, first: 'interval' | 'now'): void;
+  monitor(service: Local, first: 'interval' | 'now'): void;
 }
 
 /** The delay before a failed start is retried, if the agent has no monitor interval. */
@@ -70,12 +66,12 @@ type Attempt =
   | { readonly is: 'down'; readonly why: string }
   | { readonly is: 'unclear'; readonly why: string };
 
-export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<S>): SubtreeRecovery<S> {
+export function createSubtreeRecovery(deps: RecoveryDeps): SubtreeRecovery {
   const { trees, monitoring } = deps;
   const { clock, runner } = trees;
 
   function find(
-    service: S,
+    service: Local,
     name: string,
   ): { readonly places: readonly Place[]; readonly root: Place } | undefined {
     const places = service.active === undefined ? [] : placesOf(service.active);
@@ -84,7 +80,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
   }
 
   function report(
-    service: S,
+    service: Local,
     { name }: Place,
     state: Extract<LocalEvent, { type: 'part' }>['state'],
     reason: string,
@@ -92,11 +88,11 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     deps.reported({ type: 'part', service: service.id, resource: name, state, reason });
   }
 
-  function isManaged(service: S): boolean {
+  function isManaged(service: Local): boolean {
     return service.phase === 'running' && !service.frozen;
   }
 
-  async function stop(service: S, root: Place, work: Work): Promise<string | undefined> {
+  async function stop(service: Local, root: Place, work: Work): Promise<string | undefined> {
     const left = await deps.leftoverOperations(service.id);
     if (left !== undefined) return left;
     const result = await stopAll(trees, stopOrderOf(root.resource), {
@@ -108,7 +104,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
 
   /** Starts the subtree, except for nested resources that are left stopped. After a failure, stops it again. */
   async function start(
-    service: S,
+    service: Local,
     order: Order,
     places: readonly Place[],
     root: Place,
@@ -136,7 +132,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     return { is: 'down', why: result.reason };
   }
 
-  function toStart(service: S, places: readonly Place[], root: Place): readonly Place[] {
+  function toStart(service: Local, places: readonly Place[], root: Place): readonly Place[] {
     const { parts } = service.subtrees;
     const all = subtreeOf(places, root);
     const stays = all.filter(({ name }) => name !== root.name && isLeft(parts.get(name)));
@@ -144,7 +140,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
   }
 
   function put(
-    service: S,
+    service: Local,
     places: readonly Place[],
     root: Place,
     state: ServicePart['state'],
@@ -155,7 +151,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     if (state === 'retried') void scheduleRetry(service, root);
   }
 
-  async function scheduleRetry(service: S, root: Place): Promise<void> {
+  async function scheduleRetry(service: Local, root: Place): Promise<void> {
     const { subtrees } = service;
     const { monitors } = await runner.timing(service.id, root.resource);
     const intervals = monitors.map(({ interval }) => interval).filter((interval) => interval > 0);
@@ -172,7 +168,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
     subtrees.tries.set(root.name, cancel);
   }
 
-  function askAgain(service: S): void {
+  function askAgain(service: Local): void {
     const { tries, failing } = service.subtrees;
     tries.get(PERMISSION)?.();
     const cancel = clock.after(ASK_AGAIN_MS, () => {
@@ -184,7 +180,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
 
   /** Recovers one independent resource. Returns a reason if the failure must be escalated to its parent. */
   async function recoverOne(
-    service: S,
+    service: Local,
     order: Order,
     places: readonly Place[],
     root: Place,
@@ -228,7 +224,7 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
 
   /** Recovers the enclosing independent resources, nearest first. If all of them escalate, the service fails. */
   async function recoverFrom(
-    service: S,
+    service: Local,
     order: Order,
     name: string,
     reason: string,

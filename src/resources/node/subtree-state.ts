@@ -1,4 +1,4 @@
-/** The state of a local service's independent resources. It is stored with the service (order-performer.ts). */
+/** The state of a local service's independent resources. It is stored with the service (local-machine.ts). */
 import type { Cancel, Millis } from '#src/base/ports.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { type Place, placesOf, subtreeOf } from '#src/resources/independent.ts';

@@ -209,7 +209,7 @@ function describeFailure(resource: ResourceConfig, op: 'start' | 'stop' | undefi
 }
 
 function interrupted(): TreeResult {
-  return { ok: false, reason: 'the start was interrupted by a stop', dropped: false };
+  return treeFailure('the start was interrupted by a stop');
 }
 
 export function treeFailure(reason: string): TreeResult {

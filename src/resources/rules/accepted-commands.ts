@@ -102,19 +102,9 @@ function explain(code: RefusalCode, id: string, entry: ServiceEntry, event: Oper
   }
 }
 
-/** A record type lets the compiler verify that every operator command is listed. */
-const VERBS: Readonly<Record<Verb, true>> = {
-  enable: true,
-  disable: true,
-  stop: true,
-  restart: true,
-  relocate: true,
-  migrate: true,
-  convalesce: true,
-  freeze: true,
-  thaw: true,
-};
-
+/** The type of `ANSWERS` requires a column for every other operator command. */
 function isCommand(event: ServiceEvent): event is OperatorEvent {
-  return Object.hasOwn(VERBS, event.type);
+  return (
+    event.type === 'convalesce' || event.type === 'migrate' || Object.hasOwn(ANSWERS.stopped, event.type)
+  );
 }

@@ -69,7 +69,6 @@ export function failureStanding(
   entry: ServiceEntry,
   node: number,
   now: Millis,
-  failureTimeout: Millis = FAILURE_TIMEOUT,
   way: Way = 'start',
 ): FailureStanding | undefined {
   const failures = way === 'live' ? [...entry.failedOn, ...(entry.notTo ?? [])] : entry.failedOn;
@@ -77,16 +76,16 @@ export function failureStanding(
   const there = failures.filter((failure) => failure.node === node).sort((a, b) => a.at - b.at);
   const last = there.at(-1);
   if (last === undefined) return undefined;
-  const pause = last.worthATry === true ? 0 : backoff(FIRST_PAUSE, failureTimeout, there.length - 1);
+  const pause = last.worthATry === true ? 0 : backoff(FIRST_PAUSE, FAILURE_TIMEOUT, there.length - 1);
   if (now < last.at - pause) return undefined;
   const retryAt = last.at + pause;
-  return { ...last, retryAt, recent: now < last.at + failureTimeout };
+  return { ...last, retryAt, recent: now < last.at + FAILURE_TIMEOUT };
 }
 
 /** Returns the earliest retry time after `now` for a service that failed on every node, in wall-clock ms, if any. */
 export function nextRetryAt(entry: ServiceEntry, now: Millis): Millis | undefined {
   const ends = [...entry.failedOn, ...(entry.notTo ?? [])]
-    .map((failure) => failureStanding(entry, failure.node, now, FAILURE_TIMEOUT, 'live')?.retryAt)
+    .map((failure) => failureStanding(entry, failure.node, now, 'live')?.retryAt)
     .filter((at) => at !== undefined && at > now);
   return ends.length === 0 ? undefined : Math.min(...(ends as Millis[]));
 }

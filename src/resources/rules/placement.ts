@@ -6,7 +6,6 @@ import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import {
   diskConflict,
-  FAILURE_TIMEOUT,
   type FailureStanding,
   failureReason,
   failureStanding,
@@ -60,8 +59,6 @@ export interface PlacementInput {
   readonly entry: ServiceEntry;
   /** Wall-clock ms. */
   readonly now: Millis;
-  /** See failed-starts.ts. Defaults to 10 minutes. */
-  readonly failureTimeout?: Millis;
   /** The node to leave if any other is eligible, for a relocation without a target. */
   readonly avoid?: number | undefined;
   /** `live` also considers recent failed migrations. Defaults to `start`. */
@@ -167,13 +164,13 @@ export function explainTogether(ranks: readonly NodeRank[]): string {
 }
 
 const NONE: readonly Objection[] = [];
-const ALONE: Surroundings = { objections: [], company: 0, strands: 0 };
+export const ALONE: Surroundings = { objections: [], company: 0, strands: 0 };
 
 /** Rates one node. `reasons` is computed on demand, because most rankings are never shown to an operator. */
 function judge(node: PlacementNode, domain: FailoverDomain | undefined, input: PlacementInput): NodeRank {
   const { entry, now } = input;
   const preference = preferenceOf(node.id, domain);
-  const failure = failureStanding(entry, node.id, now, input.failureTimeout ?? FAILURE_TIMEOUT, input.way);
+  const failure = failureStanding(entry, node.id, now, input.way);
   const lastResort = failure?.recent === true;
   const confined = diskObjections(node, input);
   const own = ownObjections(node, input, domain, failure).concat(confined);

@@ -3,11 +3,12 @@
  * `keep_together`, `yields_to` and `needs`. Each violated constraint produces an objection, whose `kind` identifies the rule.
  */
 
+import { firstOf } from '#src/conditions/format.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { withInherited } from '#src/config/services/inherited.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { isExclusive, type ServiceIndex } from './service-index.ts';
-import { mayRunOn } from './service-record.ts';
+import { mayBeOn } from './service-record.ts';
 import { stuckYielder } from './yielding.ts';
 
 /** A rule that keeps a service off a node. */
@@ -114,10 +115,6 @@ function dependObjection(
   return [{ kind: 'depend', message, passing: !up && isOnItsWay(entry) }];
 }
 
-function mayBeOn(entry: ServiceEntry | undefined, node: number): boolean {
-  return entry !== undefined && mayRunOn(entry).includes(node);
-}
-
 /** Whether an operation is in progress that completes without an operator. */
 export function isOnItsWay({ state, owner }: ServiceEntry): boolean {
   if (state === 'starting' || state === 'stopping' || state === 'checking' || state === 'migrating')
@@ -191,6 +188,5 @@ export function togetherObjection(
 
 function names(services: readonly ServiceConfig[]): string {
   const ids = services.map(({ id }) => id);
-  const more = ids.length - SHOWN;
-  return more > 0 ? `${ids.slice(0, SHOWN).join(', ')} and ${more} more` : ids.join(', ');
+  return firstOf(ids, SHOWN);
 }

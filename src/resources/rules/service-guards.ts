@@ -130,21 +130,17 @@ export const serviceSetup = setup({
   },
 });
 
+type Action<Type, Input, Params> = { readonly type: Type; readonly params: (moment: Input) => Params };
+
 /** Updates the entry with a function from service-updates.ts. */
 export function set<E extends MachineEvent>(
   change: (entry: Context, event: E) => Patch,
-): {
-  readonly type: 'set';
-  readonly params: (moment: { readonly context: Context; readonly event: E }) => Patch;
-} {
+): Action<'set', { context: Context; event: E }, Patch> {
   return { type: 'set', params: ({ context, event }) => change(context, event) };
 }
 
 /** Creates a command for the owner and any migration target, as they are after this step's changes. */
-export function order(type: Order['type']): {
-  readonly type: 'order';
-  readonly params: (moment: { readonly context: Context }) => Order;
-} {
+export function order(type: Order['type']): Action<'order', { context: Context }, Order> {
   return {
     type: 'order',
     params: ({ context: { owner, migration } }) =>
@@ -153,9 +149,6 @@ export function order(type: Order['type']): {
 }
 
 /** Creates a command for the event's node, regardless of the owner. */
-export function orderThere(type: Order['type']): {
-  readonly type: 'order';
-  readonly params: (moment: { readonly event: { readonly node: number } }) => Order;
-} {
+export function orderThere(type: Order['type']): Action<'order', { event: { node: number } }, Order> {
   return { type: 'order', params: ({ event }) => ({ type, node: event.node }) };
 }

@@ -137,3 +137,7 @@ export function contradiction(entry: ServiceEntry): string | undefined {
       return undefined;
   }
 }
+
+export function mayBeOn(entry: ServiceEntry | undefined, node: number): boolean {
+  return entry !== undefined && mayRunOn(entry).includes(node);
+}

@@ -9,7 +9,7 @@ import { withInherited } from '#src/config/services/inherited.ts';
 import { mayRunOn as isAllowedOn } from '#src/config/services/may-run.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { ServiceIndex } from './service-index.ts';
-import { mayRunOn, wantsStart } from './service-record.ts';
+import { mayBeOn, mayRunOn, wantsStart } from './service-record.ts';
 
 /** The services that must leave the node before any of the given ones can run there. */
 export function displacedBy(
@@ -18,10 +18,8 @@ export function displacedBy(
   node: number,
 ): readonly ServiceConfig[] {
   if (services.every(({ id }) => index.yielders(id).length === 0)) return [];
-  return [...new Set(services.flatMap(({ id }) => index.yielders(id)))].filter(({ id }) => {
-    const entry = index.entry(id);
-    return entry !== undefined && mayRunOn(entry).includes(node);
-  });
+  const yielders = new Set(services.flatMap(({ id }) => index.yielders(id)));
+  return [...yielders].filter(({ id }) => mayBeOn(index.entry(id), node));
 }
 
 /** Describes a yielder that cannot leave the node without an operator, with the remedy. */

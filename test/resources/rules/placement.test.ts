@@ -128,7 +128,6 @@ describe('a node where the service failed', () => {
   it('ranks last until the failure timeout expires, and then has no penalty', () => {
     expect(names({ entry: failedOn([1, 61]) })).toEqual(['n2', 'n3', 'n1']);
     expect(names({ entry: failedOn([1, 601]) })).toEqual(['n1', 'n2', 'n3']);
-    expect(names({ entry: failedOn([1, 61]), failureTimeout: 60_000 })).toEqual(['n1', 'n2', 'n3']);
   });
 
   it('is tried again after pauses that grow up to the failure timeout', () => {

@@ -10,7 +10,7 @@ import type { RebootStep } from '#src/cluster/base/call-schemas.ts';
 import { FORWARD_MS } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { NO_VIEW, result } from '#src/cluster/base/result.ts';
+import { NO_VIEW, noSuchNode, result } from '#src/cluster/base/result.ts';
 import { directive, failing, isRebootPending, rebootKey } from '#src/cluster/ledger/directive-records.ts';
 import { lastReset } from '#src/cluster/ledger/reboot-records.ts';
 import { hasMigrations } from '#src/cluster/ledger/services-on.ts';
@@ -144,7 +144,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     const coordinator = deps.coordinator();
     if (coordinator === undefined) return result('AGAIN', 'the coordinator changed; try again');
     const node = deps.config().nodes.find(({ name }) => name === step.node);
-    if (node === undefined) return result('NODE', `there is no node ${step.node} in cluster.xml`);
+    if (node === undefined) return noSuchNode(step.node);
     return step.step === 'begin'
       ? begin(coordinator, node, step)
       : failed(coordinator, node.id, step.target, step.why);
@@ -206,7 +206,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
       const limit = timeout ?? LONGEST_WAIT_MS;
       const isFixed = isFixedLimit({ timeout, excludeMigrations });
       const node = deps.config().nodes.find((one) => one.name === name);
-      if (node === undefined) return result('NODE', `there is no node ${name} in cluster.xml`);
+      if (node === undefined) return noSuchNode(name);
       const view = deps.membership().agreement.activeView;
       if (view === undefined) return result('QUORUM', NO_VIEW);
       const target = view.members.find(({ id }) => id === node.id)?.incarnation;

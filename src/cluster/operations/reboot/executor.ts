@@ -11,7 +11,7 @@ import type { ClusterConfig } from '#src/config/model.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Member } from '#src/membership/types.ts';
-import { mayRunOn } from '#src/resources/rules/service-record.ts';
+import { mayBeOn } from '#src/resources/rules/service-record.ts';
 
 export interface RebootExecutorDeps {
   readonly self: Member;
@@ -52,10 +52,10 @@ export function createRebootExecutor(deps: RebootExecutorDeps): RebootExecutor {
     if (deps.reboot === undefined) return 'picketd cannot reboot that host';
     if (deps.leaving()) return 'it is already leaving the cluster';
     const { ledger } = deps.membership().agreement;
-    const here = deps.config().services.find(({ id, only }) => {
-      const entry = serviceEntry(ledger, id);
-      return only !== self.id && entry !== undefined && mayRunOn(entry).includes(self.id);
-    });
+    const { services } = deps.config();
+    const here = services.find(
+      ({ id, only }) => only !== self.id && mayBeOn(serviceEntry(ledger, id), self.id),
+    );
     if (here !== undefined) return `${here.id} may still be running on it`;
     return watchdog && deps.whyNoWatchdogTest?.();
   }

@@ -6,7 +6,7 @@ import type { Millis } from '#src/base/ports.ts';
 import { createQueue } from '#src/base/queue.ts';
 import type { ArgumentOf, CallTo } from '#src/cluster/base/calls.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { result } from '#src/cluster/base/result.ts';
+import { noSuchNode, result } from '#src/cluster/base/result.ts';
 import { openDrill, rollingReboot } from '#src/cluster/ledger/planned-reboot-records.ts';
 import { viewChanged } from '#src/cluster/services/directive-messages.ts';
 import { onlyCopyRefusal } from '#src/cluster/services/only-copies.ts';
@@ -29,7 +29,6 @@ import {
 export interface PlannedRebootsDeps
   extends NodeContext,
     Pick<RebootContext, 'operations' | 'reboot' | 'testFencing' | 'reports'> {
-  readonly self: NodeId;
   readonly hasLibvirt: boolean;
   readonly coordinator: () => CoordinatorParts | undefined;
 }
@@ -127,7 +126,7 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
     return async (context) => {
       const node = config().nodes.find((one) => one.name === name);
       return node === undefined
-        ? result('NODE', `there is no node ${name} in cluster.xml`)
+        ? noSuchNode(name)
         : work(hasGuests() ? await withMigrationFaults(context, [node]) : context, node);
     };
   }

@@ -100,7 +100,7 @@ export function createMover(deps: MovingDeps): Mover {
 
   /** When the service may be migrated to the node again, if its last migration there failed. Wall-clock ms. */
   function retryAt(entry: ServiceEntry, node: NodeId): Millis | undefined {
-    return failureStanding({ ...entry, failedOn: [] }, node, deps.clock.wall(), undefined, 'live')?.retryAt;
+    return failureStanding({ ...entry, failedOn: [] }, node, deps.clock.wall(), 'live')?.retryAt;
   }
 
   function companions(id: string): readonly string[] {

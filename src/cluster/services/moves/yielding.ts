@@ -1,22 +1,8 @@
 /** The moves that `yields_to` requires, on the coordinator. */
-import type { Millis } from '#src/base/ports.ts';
-import type { ServiceConfig } from '#src/config/model.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { colocated, stopWaves } from '#src/resources/rules/dependents.ts';
 import { displacedBy, stuckYielder, yieldsOn } from '#src/resources/rules/yielding.ts';
-import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import type { Placement, PlacingDeps } from '../placer.ts';
-
-export interface YieldMovesDeps extends Pick<PlacingDeps, 'index' | 'members' | 'apply'> {
-  readonly nodeName: (node: NodeId) => string;
-  readonly ranks: Placement['ranks'];
-  readonly movesBlocked: () => string | undefined;
-  readonly runs: (entry: ServiceEntry | undefined) => boolean;
-  readonly canMove: (service: ServiceConfig) => boolean;
-  readonly hasTriedAll: (service: string, since: Millis) => boolean;
-  readonly move: (service: string, move: { readonly why: string }) => boolean;
-  readonly withdrawDependents: () => void;
-}
+import type { Mover, MovingDeps } from './mover.ts';
 
 export interface YieldMoves {
   readonly giveWay: () => void;
@@ -26,8 +12,9 @@ export interface YieldMoves {
 
 const ARRIVING: ReadonlySet<string> = new Set(['starting', 'migrating']);
 
-export function createYieldMoves(deps: YieldMovesDeps): YieldMoves {
-  const { index, apply, movesBlocked, runs, canMove, hasTriedAll, move, withdrawDependents } = deps;
+export function createYieldMoves(deps: MovingDeps, mover: Mover, withdrawDependents: () => void): YieldMoves {
+  const { index, apply } = deps;
+  const { movesBlocked, runs, canMove, hasTriedAll, move } = mover;
 
   function giveWay(): void {
     for (const service of index().important) {

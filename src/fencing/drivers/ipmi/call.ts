@@ -6,7 +6,7 @@ import { passwordOf } from '#src/fencing/drivers/password.ts';
 import { type Keeper, keeperOf } from './keeper.ts';
 import { activityOf, type Learned, recall } from './memory.ts';
 import type { Refusal } from './messages.ts';
-import type { Session } from './session.ts';
+import type { Session, SessionFailure } from './session.ts';
 import { type IpmiSettings, readSettings } from './settings.ts';
 
 export const IPMI_AGENT = 'fence_ipmi';
@@ -76,4 +76,8 @@ export async function withCall<T>(
 /** Whether the call goes through ipmitool from the start. */
 export function usesIpmitool({ settings, learned }: Pick<Call, 'settings' | 'learned'>): boolean {
   return settings.ipmitoolFor !== undefined || learned.foreign;
+}
+
+export function hindered(by: SessionFailure, refusal = ''): Run {
+  return { kind: 'ran', session: { kind: 'hindered', by }, refusal };
 }

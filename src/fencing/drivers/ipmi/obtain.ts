@@ -11,7 +11,7 @@ import {
   failed,
   type KeptSessions,
 } from '#src/fencing/drivers/driver.ts';
-import { type Call, type Run, usesIpmitool, withCall } from './call.ts';
+import { type Call, hindered, type Run, usesIpmitool, withCall } from './call.ts';
 import { keeperOf, type Live } from './keeper.ts';
 import { LEVELS, setSessionPrivilege } from './lan/commands.ts';
 import { type Guard, logIn } from './lan/login.ts';
@@ -129,12 +129,7 @@ export async function anySession(call: Call, get: typeof obtain = obtain): Promi
 /** Describes a failed login. The message is empty for results that the caller describes by their kind. */
 export function notOpened({ settings }: Call, result: NotOpened): Run {
   if (result.kind === 'unsent') return failed('silent', unsent(settings, result.why));
-  if (result.kind === 'foreign')
-    return {
-      kind: 'ran',
-      session: { kind: 'hindered', by: 'refused' },
-      refusal: `the BMC ${settings.host} ${result.what}`,
-    };
+  if (result.kind === 'foreign') return hindered('refused', `the BMC ${settings.host} ${result.what}`);
   const cause =
     result.kind === 'refused' ? result.refusal : result.kind === 'only-old' ? result.kind : undefined;
   const refusal = cause === undefined ? '' : explain(cause, settings);

@@ -1,7 +1,7 @@
 /** Sends one power command or takes one reading with the built-in IPMI client. */
 import { type Millis, pause } from '#src/base/ports.ts';
 import { CALLED_OFF, OUT_OF_TURN } from '#src/fencing/drivers/driver.ts';
-import type { Call, Run } from './call.ts';
+import { type Call, hindered, type Run } from './call.ts';
 import type { IpmiCommand } from './ipmitool-call.ts';
 import type { BmcSession } from './lan/bmc-session.ts';
 import {
@@ -14,7 +14,7 @@ import type { NotOpened } from './lan/login-result.ts';
 import type { Response } from './lan/message.ts';
 import { denial, explain, silence, stalled } from './messages.ts';
 import { notOpened, obtain, stopped } from './obtain.ts';
-import type { Session, SessionFailure } from './session.ts';
+import type { Session } from './session.ts';
 import { type Listening, responseTimeout } from './timeouts.ts';
 
 /** The login failed for a reason that may not affect ipmitool. */
@@ -109,10 +109,6 @@ function denied({ settings }: Call, command: string, { code }: Response): Run {
   const message =
     code === INSUFFICIENT_PRIVILEGE ? explain('privilege', settings) : denial(settings, command, code);
   return hindered('denied', message);
-}
-
-function hindered(by: SessionFailure, refusal = ''): Run {
-  return { kind: 'ran', session: { kind: 'hindered', by }, refusal };
 }
 
 function ran(session: Session): Run {
