@@ -254,9 +254,15 @@ export const DISKS: readonly Sabotage[] = [
         find: 'if (appearsConnected(resource)) {',
         replace: 'if (appearsConnected(resource)) return Promise.resolve(true); {',
       },
+      // The observers then miss the loss, as they do when only /proc/drbd responds.
+      {
+        file: 'drbd/model.ts',
+        find: 'known = { ...reading, resources };',
+        replace: 'if (before?.changes !== reading.changes) known = { ...reading, resources };',
+      },
     ],
     seeds: 0,
-    sequence: 'recommended 1 data-hangs:1/20 +19 cords:2',
+    sequence: 'recommended 1 data-hangs:1/40 +19 cords:2',
   },
   {
     name: 'short-stall-is-fenced',
