@@ -21,6 +21,8 @@ export interface Clock {
   after(delay: Millis, fn: () => void): Cancel;
   /** See {@link afterPeriod}. The default is `after`. */
   readonly aligned?: Clock['after'];
+  /** Long intervals may end early at multiples of this time, where they share a wakeup. By default, none does. */
+  readonly sharedStep?: Millis;
 }
 
 export interface Random {

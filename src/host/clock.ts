@@ -15,6 +15,7 @@ export function createClock(longStep = STEP_MS): Clock {
     origin: Number(process.hrtime.bigint()) / 1e6 - performance.now(),
     wall: () => Date.now(),
     after,
+    sharedStep: 10 * STEP_MS,
     aligned: createAlignedTimers(longStep),
   };
 }

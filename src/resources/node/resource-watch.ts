@@ -40,12 +40,10 @@ const REPEAT_MS = 1_000;
 const REPEAT_INTERVAL_MS = 10_000;
 const CHEAPEST: Monitor = { depth: 0, interval: 0, timeout: 20_000 };
 
-const SHARED_MS: Millis = 5_000;
-
 /** Shortens the usual intervals so that they end together, because a wakeup costs more CPU time than the monitor of a guest. */
-function endOf(interval: Millis, now: Millis): Millis {
-  const isShared = interval > SHARED_MS && interval % SHARED_MS === 0;
-  return now + interval - (isShared ? now % SHARED_MS : 0);
+function endOf(interval: Millis, now: Millis, step: Millis = Infinity): Millis {
+  const isShared = interval > step && interval % step === 0;
+  return now + interval - (isShared ? now % step : 0);
 }
 
 /**
@@ -87,7 +85,7 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
     for (const monitor of all) {
       if (monitor.depth > depth) continue;
       unknown.delete(monitor.depth);
-      if (monitor.interval > 0) due.set(monitor.depth, endOf(monitor.interval, now));
+      if (monitor.interval > 0) due.set(monitor.depth, endOf(monitor.interval, now, clock.sharedStep));
       else due.delete(monitor.depth);
     }
   }

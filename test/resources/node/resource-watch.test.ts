@@ -29,10 +29,11 @@ async function probes(
     readonly timing?: AgentTiming;
     readonly result?: (check: number) => MonitorResult;
     readonly slots?: Slots;
+    readonly sharedStep?: number;
   } = {},
 ) {
   const timeline = createTimeline();
-  const clock = createClock(timeline, 0, { over: false });
+  const clock = { ...createClock(timeline, 0, { over: false }), sharedStep: options.sharedStep ?? Infinity };
   const seen: string[] = [];
   const reports: string[] = [];
   let happened: () => void = () => {};
@@ -117,8 +118,15 @@ it('a failure ends monitoring, and a request or an event triggers an immediate m
   await run(1);
   expect(seen).toEqual(['0:0/5', '1:0/5']);
   await run(120);
-  expect(seen).toEqual(['0:0/5', '1:0/5', '10:0/5']);
+  expect(seen).toEqual(['0:0/5', '1:0/5', '11:0/5']);
   expect(reports).toEqual(['failed not running: gone']);
+});
+
+it('an interval is shortened once, so that the monitors share their wakeups', async () => {
+  const { seen, happened, run } = await probes(3, {}, { sharedStep: 5_000 });
+  happened();
+  await run(20);
+  expect(seen).toEqual(['3:0/5', '10:0/5', '20:0/5']);
 });
 
 describe('a monitor that cannot determine the state', () => {
