@@ -7,7 +7,7 @@ const BUDGETS = [
   {
     what: 'the lines that picketd loads',
     size: () => linesOf(loadedBy('apps/daemon/picketd.ts')),
-    most: 107_700,
+    most: 107_100,
     slack: 500,
   },
   {
