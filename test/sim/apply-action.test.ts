@@ -193,6 +193,8 @@ test('the log of a run lists daemon events and actual state changes in order', a
   ].map((line) => lines.lastIndexOf(line));
   expect(order).toEqual(order.toSorted((a, b) => a - b));
   expect(order).not.toContain(-1);
-  expect(world.events.at(-1)?.text).toMatch(/^service:a is active on node[23]$/);
+  expect(world.events.findLast(({ who }) => who === 'world')?.text).toMatch(
+    /^service:a is active on node[23]$/,
+  );
   expect(world.counts).toMatchObject({ starts: 2, failovers: 1 });
 });

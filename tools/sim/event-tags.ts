@@ -34,7 +34,6 @@ const RESOURCE_FAULTS: Tags = {
   'timed-out': /timed-out/,
   withdrawn: /withdrawn/,
   'disk-in-use': /is in use by/,
-  inconsistent: /Inconsistent/,
   'held-open': /held open/,
   'post-copy': /still needs memory/,
   'tried-twice': /tried twice/,

@@ -5,7 +5,11 @@ import { serviceEntry } from './records.ts';
 
 const FEW_STARTS = 2;
 
-export function isTakingOver(ledger: Ledger, { services }: Pick<ClusterConfig, 'services'>, node: NodeId): boolean {
+export function isTakingOver(
+  ledger: Ledger,
+  { services }: Pick<ClusterConfig, 'services'>,
+  node: NodeId,
+): boolean {
   const entries = services.map(({ id }) => serviceEntry(ledger, id));
   return entries.filter((entry) => entry?.state === 'starting' && entry.owner === node).length > FEW_STARTS;
 }

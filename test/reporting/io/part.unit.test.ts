@@ -33,8 +33,8 @@ function host({ type = 'network', device = 'disk', extra = '', count = 1 } = {})
     return started;
   }
   let part = start();
-  setTimeout(() => part.poll?.());
-  setInterval(() => part.poll?.(), 10_000);
+  setTimeout(() => void part.poll?.());
+  setInterval(() => void part.poll?.(), 10_000);
   return {
     ...fake,
     qemu,
