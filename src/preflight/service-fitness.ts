@@ -7,8 +7,8 @@ import type { Requirement } from './requirements.ts';
 export interface RequirementsResult {
   /** Each fault has the code of its check, and its service. */
   readonly unmet: readonly Fault[];
-  /** A program timed out, so further requirements may be unmet. */
-  readonly timedOut: boolean;
+  /** The codes of the checks in which a program timed out, so that further requirements may be unmet. */
+  readonly unfinished: readonly string[];
 }
 
 /** The codes of the expensive checks to run in addition to the cheap ones. */
@@ -30,5 +30,5 @@ export async function checkRequirements(
       ? { code, severity, stops, service, text, fix: isCommand ? `run on this host: ${fix}` : fix, steps }
       : [],
   );
-  return { unmet, timedOut: found.some(({ unknown }) => unknown) };
+  return { unmet, unfinished: found.flatMap(({ code, unknown }) => (unknown ? code : [])) };
 }

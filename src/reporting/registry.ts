@@ -34,7 +34,7 @@ export const REGISTRY: { readonly [Name in PartName]: (context: PartContext) => 
     methods: {
       problems: async (what) => checkHost?.(what, config().services) ?? [],
       unmet: async (extra, next = config()) =>
-        checkRequirements?.(next, extra) ?? { unmet: [], timedOut: false },
+        checkRequirements?.(next, extra) ?? { unmet: [], unfinished: [] },
     },
   }),
   hardware: createHardwareWatch,

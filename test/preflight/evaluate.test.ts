@@ -96,7 +96,7 @@ test('a check that timed out has neither passed nor found a fault', async () => 
   const found = (await doctor()).filter(({ check }) => check === 'unit');
   expect(found).toMatchObject([{ timedOut: true }]);
   expect(found[0]).not.toHaveProperty('prevents');
-  expect(await readiness([])).toEqual({ unmet: [], timedOut: true });
+  expect(await readiness([])).toEqual({ unmet: [], unfinished: ['unit'] });
 });
 
 test('each check that a timeout affects is marked', async () => {

@@ -61,7 +61,7 @@ test('one shell and one systemctl check all services, and a timeout is not a fin
   );
   const host = pretend({ paths: {}, hangs: ['sh', 'systemctl'] });
   const result = await checkRequirements(host, requirementsOf(configOf(...trees), 1));
-  expect(result).toEqual({ unmet: [], timedOut: true });
+  expect(result).toEqual({ unmet: [], unfinished: expect.arrayContaining(['unit']) });
   expect(host.ran.map(({ file }) => file)).toEqual(['systemctl', 'sh']);
 });
 

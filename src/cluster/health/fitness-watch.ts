@@ -125,12 +125,14 @@ export function createFitnessWatch(deps: FitnessWatchDeps) {
     const result = await deps.check(isRequested ? 'all' : failing);
     if (run !== mine) return;
     if (result === undefined) return retry();
-    const { unmet, timedOut } = result;
+    const { unmet, unfinished } = result;
+    const timedOut = unfinished.length > 0;
     // After a pause of the checks, the record remains unknown until a result is confirmed.
     if (unanswered > TOLERATED_TIMEOUTS) confirmed = undefined;
     unanswered = 0;
     // A check that timed out does not prove that an earlier fault has been repaired.
-    const found = timedOut ? withoutDuplicates([...(confirmed ?? []), ...unmet]) : withoutDuplicates(unmet);
+    const kept = (confirmed ?? []).filter(({ code }) => unfinished.includes(code));
+    const found = withoutDuplicates([...kept, ...unmet]);
     if ((isRequested || sameJson(found, seen)) && !sameJson(found, confirmed)) {
       confirmed = found;
       publish();

@@ -5,6 +5,7 @@ import { palette } from '#src/apps/cli/shared/terminal.ts';
 import type { Clock } from '#src/base/ports.ts';
 import { createFitnessWatch } from '#src/cluster/health/fitness-watch.ts';
 import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
+import type { Fault } from '#src/conditions/fault.ts';
 import { check } from '#src/views/status/check.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { readinessOf } from '#src/views/web/readiness.ts';
@@ -58,6 +59,7 @@ test('host checks that keep timing out or get no answer are published as unknown
   let isAnswered = true;
   let isReleased = false;
   let reports = 0;
+  let unmet: readonly Fault[] = [];
   const clock: Clock = {
     now: Date.now,
     wall: Date.now,
@@ -76,7 +78,7 @@ test('host checks that keep timing out or get no answer are published as unknown
     boot: 'b',
     config: () => clusterConfig({ nodes: 2, services: [{ name: 'web' }] }),
     ledger: () => ledger,
-    check: async () => (isAnswered ? { unmet: [], timedOut } : undefined),
+    check: async () => (isAnswered ? { unmet, unfinished: timedOut ? ['unit'] : [] } : undefined),
     redact: (text) => text,
     clock,
     publisher: publisherOf(2, clock, received, () => ledger),
@@ -96,6 +98,16 @@ test('host checks that keep timing out or get no answer are published as unknown
   expect(await after(25_000)).toBe(true);
   isAnswered = true;
   expect(await after(25_000)).toBeUndefined();
+
+  // A check that keeps timing out keeps only its own findings.
+  unmet = ['unit', 'file'].map((code) => ({ code, severity: 'error', service: 'service:web', text: code }));
+  await after(30_000);
+  [unmet, timedOut] = [[], true];
+  await after(30_000);
+  const known = fitnessOf(ledger, 2, 'b')['service:web']?.filter(({ unknown }) => !unknown);
+  expect(known).toMatchObject([{ cause: 'unit' }]);
+  timedOut = false;
+  await after(300_000);
 
   // A coordinator that drops the field writes the ledger for every report, so the reports must become rare.
   [timedOut, isReleased, reports] = [true, true, 0];
