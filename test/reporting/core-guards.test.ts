@@ -38,7 +38,9 @@ test.each(['peer.dead', 'view.active', 'node.lost'])(
 test('an exception in a listener or a published warning raises a condition', async () => {
   const world = await runningCluster(PLAN);
   world.host(1).daemon?.onEvent(bug);
-  world.host(1).daemon?.warn('bug', Object.defineProperty({}, 'text', { get: bug }) as Condition);
+  world
+    .host(1)
+    .daemon?.warn('bug', Object.defineProperty({}, 'text', { get: bug, enumerable: true }) as Condition);
   await world.run(3_000);
   // The warning would also stop the status part, which the simulator's rules need.
   world.host(1).daemon?.warn('bug', undefined);

@@ -130,9 +130,8 @@ async function freezeSurvives(
   await split(world, ...sides);
   await command(world, at, 'freeze');
   world.services.crash('service:a', owner);
-  await world.until('it is known', () => serviceOn(world, owner, 'service:a').state !== 'started');
+  await world.until('it is recorded', () => compareStamps(stampOn(world, owner), stampOn(world, at)) > 0);
   await world.run(5_000);
-  expect(compareStamps(stampOn(world, owner), stampOn(world, at))).toBeGreaterThan(0);
   world.network.heal();
   await world.until('all are members', () => statusOf(world, 1).view?.members.length === 3);
   await world.run(2_000);
