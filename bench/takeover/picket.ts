@@ -1,5 +1,5 @@
 /** Picket with the settings of `picket init`, libvirt's hook, and guests as `picket guest add` configures them. */
-import { readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { installHook } from '#test/lab/bare-hosts.ts';
 import { createGuestHosts, type GuestHosts, type GuestHostsOptions } from '#test/lab/guest-hosts.ts';
 import { clusterFile } from '#test/lab/picket.ts';
@@ -24,9 +24,11 @@ export async function measurePicket(plan: Plan, installation: GuestHostsOptions)
     async configure(lab, services) {
       for (const node of lab.nodes) {
         await installHook(lab, node, installation.picket);
+        const definitions = `${lab.directory}/nodes/${node}/libvirt/etc/qemu`;
+        await mkdir(definitions, { recursive: true });
         for (const name of names)
           await writeFile(
-            `${lab.directory}/nodes/${node}/libvirt/etc/qemu/${name}.xml`,
+            `${definitions}/${name}.xml`,
             (await readFile(`${lab.shared}/${name}.xml`, 'utf8')).replace('/run/luns', LUNS),
           );
       }
