@@ -1,6 +1,6 @@
 /**
  * The disk of a simulated host. Writes take time. A power loss discards unsynced data, and a write in progress may or
- * may not complete. The disk can be slow, fill up, become read-only, fail, hang, tear writes and corrupt data.
+ * may not complete. The disk can be slow, fill up, become read-only, fail, hang, and tear writes.
  */
 import type { Dice } from './random.ts';
 
@@ -20,8 +20,6 @@ export interface Disk {
   wipe(): void;
   /** The total size of all files in bytes. */
   used(): number;
-  /** Reduces the capacity to the current usage. */
-  fill(): void;
   /** Sets `writes` and `room`, completing hung writes if the disk recovers. Returns true if anything changed. */
   become(mode: DiskMode): boolean;
   /** Replaces a file and clears its damaged mark. */
@@ -33,8 +31,6 @@ export interface Disk {
   isWriting(path: string): boolean;
   /** Calls `done` when the disk stops hanging. */
   afterHang(done: () => void): void;
-  /** Flips bits in a file. Returns false if the file is missing or empty. */
-  corrupt(path: string, dice: Dice): boolean;
   /** Discards unsynced data and calls `torn` with the path of each torn file. */
   powerLost(dice?: Dice, torn?: (path: string) => void): void;
 }
@@ -54,8 +50,6 @@ interface Content {
 
 const NOTHING = new Uint8Array();
 
-const FLIPPED_BITS = 3;
-
 export function createDisk(): Disk {
   const files = new Map<string, Content>();
   const damaged = new Set<string>();
@@ -67,11 +61,6 @@ export function createDisk(): Disk {
     return sum;
   };
 
-  function damage(path: string, data: Uint8Array): void {
-    files.set(path, { now: data, safe: data });
-    damaged.add(path);
-  }
-
   return {
     files,
     writes: 'ok',
@@ -79,9 +68,6 @@ export function createDisk(): Disk {
     tears: false,
     damaged,
     used,
-    fill() {
-      this.room = used();
-    },
     become(mode) {
       const before = { writes: this.writes, room: this.room };
       this.writes = WRITES[mode];
@@ -123,17 +109,6 @@ export function createDisk(): Disk {
     afterHang(done) {
       hung.push(done);
     },
-    corrupt(path, dice) {
-      const content = files.get(path)?.safe;
-      if (content === undefined || content.length === 0) return false;
-      const corrupted = Uint8Array.from(content);
-      for (let bit = 0; bit < FLIPPED_BITS; bit++) {
-        const at = dice.below(corrupted.length);
-        corrupted[at] = (corrupted[at] as number) ^ (1 << dice.below(8));
-      }
-      damage(path, corrupted);
-      return true;
-    },
     powerLost(dice, torn) {
       for (const [path, { now, safe }] of files) {
         if (safe === undefined) files.delete(path);
@@ -142,7 +117,9 @@ export function createDisk(): Disk {
       hung = [];
       for (const { path, data } of this.tears && dice !== undefined ? inProgress : []) {
         this.tears = false;
-        damage(path, data.slice(0, dice?.below(data.length)));
+        const part = data.slice(0, dice?.below(data.length));
+        files.set(path, { now: part, safe: part });
+        damaged.add(path);
         torn?.(path);
       }
       inProgress.clear();

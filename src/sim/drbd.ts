@@ -3,9 +3,11 @@
  * that loses its peer suspends writes until the handler confirms that the peer is off or Outdated. A host that
  * boots alone cannot determine whether its copy is current.
  */
+
 import type { Cancel, Millis } from '#src/base/ports.ts';
+import type { Activity } from './activity.ts';
 import type { Timeline } from './clock.ts';
-import { createDataDisks, type DataDisks } from './data-disks.ts';
+import type { DataDisks } from './data-disks.ts';
 import {
   applyChoice,
   type Device,
@@ -17,7 +19,6 @@ import {
   syncTarget,
 } from './drbd-device.ts';
 import type { SimHost } from './host.ts';
-import type { ReportViolation } from './invariants.ts';
 import type { Dice } from './random.ts';
 
 export interface DrbdParts {
@@ -34,7 +35,8 @@ export interface DrbdParts {
   readonly excused: () => boolean;
   /** Whether the ledger on the node's disk forbids the use of its copy. */
   readonly isBarred?: ((node: number, resource: string) => boolean) | undefined;
-  readonly report: ReportViolation;
+  readonly report: Activity['report'];
+  readonly disks: DataDisks;
 }
 
 export interface DrbdWorld {
@@ -44,8 +46,6 @@ export interface DrbdWorld {
   isDelayed(device: Device, node: number): boolean;
   /** Whether a disk of the service hangs on the node. */
   isHung(service: string, node: number): boolean;
-  /** Whether the node's hung disk has blocked its own guest for two minutes, or a second Primary for about one. */
-  needsFence(node: number): boolean;
   /** Detaches the node's disk, unless its peer lacks the data. Like a failed disk, it later needs a full resync. */
   detachDisk(device: Device, node: number): boolean;
   side(device: Device, node: number): Side;
@@ -78,16 +78,14 @@ export interface DrbdWorld {
   /** Whether all disks of the service can be written on the node. */
   isWritable(service: string, node: number): boolean;
   isSuspended(service: string, node: number): boolean;
-  /** Demotes the service's disks on that node, as an operator would manually. */
-  demote(service: string, node: number): void;
+  /** Returns the disks of a service on a node. Each side of a shared device belongs to the instance on its node. */
+  disksOf(service: string, node: number): readonly Device[];
   /** Whether a disk of the service is Primary on the node, which means that its start has begun. */
   isInUse(service: string, node: number): boolean;
   /** `line` is called after each change that the host's kernel reports. */
   listen(node: number, line: (text: string) => void): Cancel;
   changed(): void;
   powerLost(node: number): void;
-  /** Describes any leftover from a migration or fault after everything has been repaired. */
-  wrong(): string | undefined;
 }
 
 const TICK_MS: Millis = 100;
@@ -101,17 +99,15 @@ const RESYNC_MS: Millis = 5_000;
 const HANDLER_MS: Millis = 60_000;
 /** `ko-count` times `timeout`, as `picket disk` configures them. */
 const PEER_TIMEOUT_MS: Millis = 9_000;
-const LONG_HANG_MS: Millis = 120_000;
-const TWO_PRIMARIES_HANG_MS: Millis = 55_000;
 const ASK_AGAIN_MS: Millis = 250;
 
-function isAttached(side: Side | undefined): boolean {
+export function isAttached(side: Side | undefined): boolean {
   return side?.up === true && !side.dead && !side.missing;
 }
 
 /** `devices` is keyed by resource name. */
 export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, DeviceUse>): DrbdWorld {
-  const { timeline, dice } = parts;
+  const { timeline, dice, disks } = parts;
   const listeners = new Set<{ readonly node: number; readonly line: (text: string) => void }>();
   const all = [...devices].map(([name, use]) => newDevice(name, use));
   const cannotOutdate = new Set<number>();
@@ -123,16 +119,12 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
   const side = ({ sides }: Device, node: number): Side => sides[node - 1] as Side;
   const writer = ({ services }: Device, node: number): string | undefined =>
     services.find((service) => parts.isActive(service, node));
-  /** Returns the disks of a service on a node. Each side of a shared device belongs to the instance on its node. */
   const disksOf = (service: string, node: number): readonly Device[] =>
     all.filter(
       ({ services, shared }) =>
         services.includes(service) && (!shared || service.endsWith(`@${host(node).name}`)),
     );
 
-  const disks = createDataDisks(timeline, all.length, (node, minor) =>
-    isAttached(all[minor]?.sides[node - 1]),
-  );
   const isDelayed = (device: Device, node: number): boolean =>
     disks.speed(node) !== 'ok' && isAttached(device.sides[node - 1]);
   const hangs = (device: Device, node: number): boolean =>
@@ -172,7 +164,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
   /** Verifies that a peer reported as off has really lost power or gone down since the last connection. */
   function verifyPeerOff(device: Device, node: number, peer: SimHost): true {
     if (side(device, peer.id).stayedUp && !parts.excused() && !device.excused)
-      parts.report(
+      parts.report?.(
         'S6',
         `${device.name} on node ${node} was allowed to continue alone, but its peer never went down`,
       );
@@ -194,7 +186,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     copy.needsBar &&= copy.disk === 'UpToDate' && !device.connected && !copy.chosen && !device.decided;
     if (!copy.needsBar || parts.isBarred?.(node, device.name)) return;
     copy.needsBar = false;
-    parts.report('S6', `nothing prevents the use of the stale copy of ${device.name} on node ${node}`);
+    parts.report?.('S6', `nothing prevents the use of the stale copy of ${device.name} on node ${node}`);
   }
 
   /** The handler script first reads the answer that picketd has prepared in advance. */
@@ -325,7 +317,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
   function handshake(device: Device): void {
     const { name, sides } = device;
     if (isSplit(device) && !device.excused && !device.decided)
-      parts.report('S6', `both copies of ${name} continued alone, so the writes to one are lost`);
+      parts.report?.('S6', `both copies of ${name} continued alone, so the writes to one are lost`);
     const target = syncTarget(device);
     device.era += 1;
     for (const each of sides) each.discardMine = false;
@@ -337,7 +329,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     // Two guests have written, so the latest writes of one are lost.
     if (device.excused) device.written = kept;
     else if (kept < device.written && !parts.excused())
-      parts.report('S6', `the current data of ${name} was overwritten with a stale copy`);
+      parts.report?.('S6', `the current data of ${name} was overwritten with a stale copy`);
     device.excused = parts.excused();
     device.decided = false;
     device.connected = true;
@@ -405,9 +397,9 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       if (service === undefined) continue;
       const isExcused = device.excused || parts.excused();
       if (one.role !== 'Primary' && !isExcused)
-        parts.report('S5', `${service} runs on node ${node}, where ${device.name} is ${one.role}`);
+        parts.report?.('S5', `${service} runs on node ${node}, where ${device.name} is ${one.role}`);
       if (one.data < device.written && one.disk !== 'Inconsistent' && !isExcused)
-        parts.report('S6', `${service} is running on node ${node} with a stale copy of ${device.name}`);
+        parts.report?.('S6', `${service} is running on node ${node} with a stale copy of ${device.name}`);
       // Writes are not acknowledged without a reply from the peer.
       if (one.frozen || (device.connected ? !reaches : one.dead) || !completeWrite(device, node)) continue;
       device.written += 1;
@@ -462,13 +454,6 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     disks,
     isDelayed,
     isHung: (service, node) => disksOf(service, node).some((device) => hangs(device, node)),
-    needsFence: (node) =>
-      disks.speed(node) === 'hangs' &&
-      all.some((device, minor) => {
-        const isPrimary = side(device, node).role === 'Primary';
-        const limit = isPrimary && side(device, 3 - node).frozen ? TWO_PRIMARIES_HANG_MS : LONG_HANG_MS;
-        return (isPrimary || disks.isLocked(node)) && (disks.busyFor(node, minor) ?? 0) >= limit;
-      }),
     detachDisk(device, node) {
       const peer = side(device, 3 - node);
       if (!device.connected || peer.disk !== 'UpToDate' || !isAttached(peer)) return false;
@@ -552,10 +537,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     isWritable: (service, node) =>
       disksOf(service, node).every((device) => device.sides[node - 1]?.role === 'Primary'),
     isSuspended: (service, node) => disksOf(service, node).some(({ sides }) => sides[node - 1]?.frozen),
-    demote(service, node) {
-      for (const one of disksOf(service, node)) if (one.sides[node - 1]) side(one, node).role = 'Secondary';
-      changed();
-    },
+    disksOf,
     isInUse: (service, node) =>
       disksOf(service, node).some((device) => device.sides[node - 1]?.role === 'Primary'),
     listen(node, line) {
@@ -571,16 +553,6 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
         vanish(device, side(device, node));
         side(device, node).log = [];
       }
-    },
-    wrong() {
-      for (const { name, sides, connected, shared } of all) {
-        if (!shared && sides.every(({ role }) => role === 'Primary'))
-          return `${name} is Primary on both nodes`;
-        if (!shared && sides.some(({ twoPrimaries }) => twoPrimaries))
-          return `${name} still allows two Primaries`;
-        if (!connected) return `${name} is not connected`;
-      }
-      return undefined;
     },
   };
 }

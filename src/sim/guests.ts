@@ -4,8 +4,8 @@
  * after its source is lost. A complete copy remains, even if the source never gets the confirmation and resumes.
  */
 
+import type { Activity } from './activity.ts';
 import type { Timeline } from './clock.ts';
-import type { Invariants } from './invariants.ts';
 import type { Run } from './processes.ts';
 import type { Dice } from './random.ts';
 
@@ -30,7 +30,7 @@ export interface GuestHost {
 export interface GuestParts {
   readonly timeline: Timeline;
   readonly dice: Dice;
-  readonly invariants: Invariants;
+  readonly activity: Activity;
   readonly hosts: () => readonly GuestHost[];
   /** Whether one host reaches the other now. */
   readonly reaches: (from: number, to: number) => boolean;
@@ -126,7 +126,7 @@ const DISCARD_MS = 20_000;
 const SPLIT_SWITCH = 0.5;
 
 export function createGuests(parts: GuestParts): Guests {
-  const { timeline, dice, invariants, witness } = parts;
+  const { timeline, dice, activity, witness } = parts;
   const jobs = new Map<string, Job>();
   const copies = new Map<string, Copy>();
   const left = new Set<string>();
@@ -159,7 +159,7 @@ export function createGuests(parts: GuestParts): Guests {
     const copy = copies.get(keyOf(service, node));
     if (copy?.of === undefined) return;
     if (copy.stale)
-      invariants.report(
+      activity.report?.(
         'S6',
         `${service} is resumed on node ${node} with memory that is older than its disks`,
       );
@@ -177,7 +177,7 @@ export function createGuests(parts: GuestParts): Guests {
       if (isStalled || !parts.reaches(from, to) || !parts.reaches(to, from))
         timeline.after(GUARD_MS, attempt);
       else if (left.has(keyOf(service, from))) resume(service, to);
-      else if (invariants.isActive(service, from, resource))
+      else if (activity.isActive(service, from, resource))
         timeline.after(DISCARD_MS, () => void (isAwaited() && copies.delete(key)));
     };
     timeline.after(GUARD_MS, attempt);
@@ -186,7 +186,7 @@ export function createGuests(parts: GuestParts): Guests {
   /** Loses a guest during post-copy. Its remains on both hosts can never run again. */
   function lose(job: Job): void {
     const { guest, to } = job;
-    if (invariants.isActive(guest.service, to, guest.resource)) parts.die({ ...guest, node: to });
+    if (activity.isActive(guest.service, to, guest.resource)) parts.die({ ...guest, node: to });
     copies.set(keyOf(guest.service, to), {});
     end(job, 1, 'post-copy migration failed');
   }
@@ -196,7 +196,7 @@ export function createGuests(parts: GuestParts): Guests {
     const { service, resource, node } = job.guest;
     if (together) {
       copies.delete(keyOf(service, node));
-      invariants.proven(service, node, resource);
+      activity.proven?.(service, node, resource);
       end(job, 0, '');
     } else lose(job);
   }
@@ -268,7 +268,7 @@ export function createGuests(parts: GuestParts): Guests {
       timeline.after(FOLLOWS_MS, () => finish(job));
       return;
     }
-    invariants.proven(service, from, resource);
+    activity.proven?.(service, from, resource);
     left.add(keyOf(service, from));
     if (waits) guardHandover(job.guest, job.to);
     end(job, 0, '');
@@ -291,7 +291,7 @@ export function createGuests(parts: GuestParts): Guests {
       const job = jobs.get(service);
       if (job?.manner === 'no-cancel') return 'the hypervisor cannot abort a migration';
       if (job?.split === true) return 'it has switched to post-copy';
-      return invariants.where(service).includes(node) ? undefined : 'the guest has already left the source';
+      return activity.where(service).includes(node) ? undefined : 'the guest has already left the source';
     },
     hasLeft: (service, node) => left.has(keyOf(service, node)),
     setGuard: (service, node, isRunning) => void guards[isRunning ? 'add' : 'delete'](keyOf(service, node)),
@@ -303,7 +303,7 @@ export function createGuests(parts: GuestParts): Guests {
       run.after(dice.between(20, 100), () => {
         const refusal = refuse(guest, to);
         if (refusal !== undefined || to === undefined) return run.exit(1, '', refusal ?? 'unknown host');
-        invariants.comes(service, node, to.id, resource);
+        activity.comes?.(service, node, to.id, resource);
         copies.set(keyOf(service, to.id), {});
         const exit: Job['exit'] = (code, message) => run.exit(code, '', message);
         const job: Job = { guest, to: to.id, manner, paused, exit, over: false, split: false };
@@ -348,12 +348,12 @@ export function createGuests(parts: GuestParts): Guests {
   };
 
   function refuse({ service, resource, node }: Guest, to: GuestHost | undefined): string | undefined {
-    if (!invariants.isActive(service, node, resource)) return 'Domain not found';
+    if (!activity.isActive(service, node, resource)) return 'Domain not found';
     if (jobs.has(service)) return 'another migration job is already running for domain';
     if (to === undefined || !to.powered || to.paused || !parts.reaches(node, to.id))
       return 'unable to connect to server: No route to host';
     if (!parts.hasDisks(service, to.id)) return 'Could not open the disk: Read-only file system';
-    if (copies.has(keyOf(service, to.id)) || invariants.isActive(service, to.id, resource))
+    if (copies.has(keyOf(service, to.id)) || activity.isActive(service, to.id, resource))
       return 'domain is already active there';
     return undefined;
   }

@@ -2,20 +2,17 @@
  * A simulated host with power, a persistent disk, programs and at most one daemon, which is the real `Node` on
  * simulated ports. Either the whole host or only its daemon can stall.
  */
-import { HostError, type Millis } from '#src/base/ports.ts';
+import { HostError, type Log, type Millis } from '#src/base/ports.ts';
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
-import type { ClusterKeys } from '#src/wire/keys.ts';
 import { createSimBmcTimer, type SimBmcTimer } from './bmc-timer.ts';
-import { runDaemon, WATCHDOG_TEST, type WorldParts } from './daemon-run.ts';
+import { type DaemonHooks, runDaemon, WATCHDOG_TEST, type WorldParts } from './daemon-run.ts';
 import { createDisk, type Disk } from './disk.ts';
 import { runKeeper } from './keeper.ts';
-import type { KeyFile } from './key-files.ts';
 import { createLife, type Life } from './life.ts';
-import type { WorldLog } from './log.ts';
 import type { SimulatedNode } from './node.ts';
 import { createProcesses, type Processes } from './processes.ts';
 import { createStallGate, type StallGate } from './stall-gate.ts';
-import { createSimWatchdog, passedDrill, type WorkingResets } from './watchdog.ts';
+import { createSimWatchdog, passedDrill, type SimWatchdog } from './watchdog.ts';
 
 /** A host as its power supply sees it. */
 export interface Powered {
@@ -50,20 +47,9 @@ export interface SimHost extends Powered {
   /** When the host or its daemon was last stalled: now during a stall, or -Infinity if never. */
   readonly lastStill: Millis;
   readonly losses: number;
-  /** Key file of the host; a daemon reads it when it starts. */
-  keyFile: KeyFile;
-  /** Whether the next daemon applies `fast_failover` from cluster.xml. */
-  appliesFastFailover: boolean;
   readonly bmcWatchdog: SimBmcTimer;
-  /** The deadtime that the next daemon uses instead of the one in cluster.xml. */
-  deadtime?: Millis;
-  /** Whether the last daemon read the cluster's key. */
-  readonly hasClusterKey: boolean;
-  /** Installs the cluster's key file, and restarts a daemon that uses a different one. */
-  copyKey(): void;
-  /** Postpones the next power-on until the condition holds. */
-  keepOffUntil(isDue: () => boolean): void;
-  /** Installs a new system on an empty disk, with a key file of its own. */
+  readonly watchdog: SimWatchdog;
+  /** Installs a new system on an empty disk. */
   reinstall(): void;
   /** Starts the daemon of a host that is up and has none running. */
   startDaemon(): void;
@@ -81,22 +67,19 @@ export interface SimHost extends Powered {
   /** Resumes a stalled host or daemon. */
   wake(): void;
   jump(by: Millis): void;
-  /** See SimWatchdog. */
-  setWatchdogLatency(ms: Millis): void;
-  setWatchdogResets(working: WorkingResets): void;
   /** A host is installed with a watchdog that has passed its drill. This omits the drill, and must precede the boot. */
   skipWatchdogDrill(): void;
-  killFeeder(): void;
 }
 
 export interface HostDeps extends WorldParts {
-  readonly keys: (node: number, file: KeyFile) => ClusterKeys;
-  readonly log: WorldLog;
+  readonly logOf: (who: string) => Log;
   /** The boot duration. Random by default. */
   readonly bootTime?: ((node: number) => Millis) | undefined;
-  /** Records a ground-truth event in the scenario's log. */
+  /** Records a ground-truth event. */
   readonly fact?: (text: string) => void;
-  readonly began?: () => void;
+  readonly cannotStart?: (error: HostError) => void;
+  /** Called when a daemon process begins. */
+  readonly began?: (life: Life) => DaemonHooks;
   /** Called with each new daemon before it starts. */
   readonly made?: (daemon: SimulatedNode) => void;
   /** A watchdog that once passed its drill has expired, but nothing resets the host. A fence by timeout is then a false proof. */
@@ -123,7 +106,7 @@ export const RESTART_MS = 1_000;
 const STOP_TIMEOUT_MS = 10_000;
 
 export function createHost(deps: HostDeps): SimHost {
-  const { self, timeline, log } = deps;
+  const { self, timeline, fact: note = () => {} } = deps;
   const { network } = deps.sessions;
   const dice = deps.dice.fork();
   const disk = createDisk();
@@ -153,7 +136,6 @@ export function createHost(deps: HostDeps): SimHost {
   const bmc = createSimBmcTimer(timeline, watchdog);
   let powered = false;
   let mains = false;
-  let mayPowerOn: (() => boolean) | undefined;
   let booted = false;
   let boots = 0;
   let losses = 0;
@@ -165,12 +147,6 @@ export function createHost(deps: HostDeps): SimHost {
   let life: Life | undefined;
   let keeperLife: Life | undefined;
   let daemon: SimulatedNode | undefined;
-  let keyRead: KeyFile = 'shared';
-
-  function note(text: string): void {
-    log.note('world', text);
-    deps.fact?.(text);
-  }
 
   function end(how: 'killed' | 'power-lost'): void {
     if (life !== undefined) lastLife = timeline.now;
@@ -186,20 +162,16 @@ export function createHost(deps: HostDeps): SimHost {
     const gate = createStallGate(timeline);
     const mine = createLife([hostGate, gate]);
     life = mine;
-    deps.began?.();
     daemonGate = gate;
-    keyRead = host.keyFile;
     const parts = {
       ...deps,
-      keys: deps.keys(self.id, keyRead),
+      hooks: deps.began?.(mine) ?? {},
       dice,
       disk,
       processes,
       bootId,
-      appliesFastFailover: host.appliesFastFailover,
-      deadtime: host.deadtime,
       wallAtStart: () => wallAtStart,
-      log: log.of(self.name),
+      log: deps.logOf(self.name),
       watchdogs: watchdog.port(mine),
       localBmc: bmc.port(mine),
       restart: () => host.restartDaemon(),
@@ -212,7 +184,7 @@ export function createHost(deps: HostDeps): SimHost {
     };
     runDaemon(parts, mine, made).catch((error: unknown) => {
       if (!(error instanceof HostError) || isOneLinkFine(error)) return deps.failed(error);
-      log.note(self.name, `the daemon cannot start: ${error.message}`);
+      deps.cannotStart?.(error);
       if (life === mine) end('killed');
       startLater(RESTART_MS);
     });
@@ -250,17 +222,13 @@ export function createHost(deps: HostDeps): SimHost {
     name: self.name,
     disk,
     processes,
-    keyFile: 'shared',
-    appliesFastFailover: true,
     bmcWatchdog: bmc,
     bmcTimer: bmc.timer,
-    setWatchdogLatency: watchdog.setLatency,
-    setWatchdogResets: watchdog.setResets,
+    watchdog,
     skipWatchdogDrill() {
       hasPassedDrill = false;
       disk.files.delete(WATCHDOG_TEST);
     },
-    killFeeder: watchdog.killFeeder,
     get powered() {
       return powered;
     },
@@ -288,9 +256,6 @@ export function createHost(deps: HostDeps): SimHost {
     get lastStill() {
       return host.still ? timeline.now : lastStill;
     },
-    get hasClusterKey() {
-      return keyRead === 'shared';
-    },
     get losses() {
       return losses;
     },
@@ -311,12 +276,7 @@ export function createHost(deps: HostDeps): SimHost {
       disk.powerLost(dice, (path) => deps.torn?.(path));
       deps.powerLost();
     },
-    keepOffUntil(isDue) {
-      mayPowerOn = isDue;
-    },
     powerOn() {
-      if (!powered && mayPowerOn?.() === false) return void timeline.after(1_000, host.powerOn);
-      mayPowerOn = undefined;
       mains = true;
       if (powered) return;
       powered = true;
@@ -332,16 +292,11 @@ export function createHost(deps: HostDeps): SimHost {
         });
       });
     },
-    copyKey() {
-      host.keyFile = 'shared';
-      if (life !== undefined && keyRead !== 'shared') host.restartDaemon();
-    },
     reinstall() {
       host.powerOff();
       note(`${self.name} is reinstalled`);
       disk.wipe();
       if (hasPassedDrill) disk.put(WATCHDOG_TEST, passedDrill());
-      host.keyFile = 'own';
       host.powerOn();
     },
     startDaemon() {

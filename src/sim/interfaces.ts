@@ -8,40 +8,15 @@ export type InterfaceMode = 'up' | 'down' | 'no-address' | 'no-route' | 'no-carr
 
 export type SocketCall = 'bind' | 'connect' | 'send';
 
-/** Errors that socket(2), bind(2), connect(2), send(2), udp(7) and ip(7) name for these calls. */
-export const ERRNOS = [
-  ...([
-    'EACCES',
-    'EADDRINUSE',
-    'EADDRNOTAVAIL',
-    'EAGAIN',
-    'ECONNREFUSED',
-    'ECONNRESET',
-    'EHOSTDOWN',
-  ] as const),
-  ...([
-    'EHOSTUNREACH',
-    'EINVAL',
-    'EMFILE',
-    'EMSGSIZE',
-    'ENETDOWN',
-    'ENETUNREACH',
-    'ENFILE',
-    'ENOBUFS',
-  ] as const),
-  ...(['ENODEV', 'ENOMEM', 'EPERM', 'ETIMEDOUT'] as const),
-];
-export type Errno = (typeof ERRNOS)[number];
-
 export interface Interfaces {
   /** True if there are no faults anywhere, so that packets need no further checks. */
   readonly fine: boolean;
   /** Sets the state of an interface. True if that changed anything. */
   become(node: number, link: number, mode: InterfaceMode): boolean;
-  /** Makes a call fail with `error`, or work again with `ok`. Returns true if that changed anything. */
-  answer(node: number, link: number, call: SocketCall, error: Errno | 'ok'): boolean;
+  /** Makes a call fail with the error code, or work again with `ok`. Returns true if that changed anything. */
+  answer(node: number, link: number, call: SocketCall, error: string): boolean;
   /** Error with which a call fails now. */
-  errorOf(node: number, link: number, call: SocketCall): Errno | undefined;
+  errorOf(node: number, link: number, call: SocketCall): string | undefined;
   /** Whether a packet can leave `from` and enter `to`. */
   lets(from: number, to: number, link: number): boolean;
   modeOf(node: number, link: number): InterfaceMode;
@@ -49,7 +24,7 @@ export interface Interfaces {
 }
 
 /** The errors that Linux returns in each state. A socket stays bound if its interface or address goes away. */
-const ERRORS: Readonly<Record<InterfaceMode, Partial<Record<SocketCall, Errno>>>> = {
+const ERRORS: Readonly<Record<InterfaceMode, Partial<Record<SocketCall, string>>>> = {
   up: {},
   down: { connect: 'ENETUNREACH', send: 'ENETUNREACH' },
   'no-address': { bind: 'EADDRNOTAVAIL', connect: 'EADDRNOTAVAIL', send: 'EINVAL' },
@@ -59,7 +34,7 @@ const ERRORS: Readonly<Record<InterfaceMode, Partial<Record<SocketCall, Errno>>>
 
 export function createInterfaces(): Interfaces {
   const modes = new Map<string, InterfaceMode>();
-  const errors = new Map<string, Errno>();
+  const errors = new Map<string, string>();
   const modeOf = (node: number, link: number): InterfaceMode => modes.get(`${node} ${link}`) ?? 'up';
   const errorOf: Interfaces['errorOf'] = (node, link, call) =>
     ERRORS[modeOf(node, link)][call] ?? errors.get(`${node} ${link} ${call}`);

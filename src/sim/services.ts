@@ -2,13 +2,13 @@
  * Simulated services, the program that starts, stops and monitors them, and the agent that calls that program. Tests
  * can inject faults for a service on a node.
  */
+
 import type { CommandOutcome } from '#src/base/ports.ts';
 import type { Agent, Operation, OperationResult } from '#src/config/agent.ts';
+import type { Activity } from './activity.ts';
 import type { Guest, GuestParts, Guests, Manner } from './guests.ts';
-import type { Invariants } from './invariants.ts';
 import type { Program, Run } from './processes.ts';
 import type { Dice } from './random.ts';
-import { unitOf } from './requirements.ts';
 
 export interface Manners {
   readonly start?: Manner;
@@ -29,16 +29,11 @@ export interface ServiceWorld {
   needsReset(node: number): boolean;
   /** Crashes a running service, or only that resource. */
   crash(service: string, node: number, resource?: string): void;
-  /** See Guests.setGuard. */
-  killGuard(service: string, node: number): void;
-  /** Migrates a guest without Picket. Returns false if it is already migrating or the target has a copy. */
-  migrateManually(service: string, node: number, to: number): boolean;
-  /** Nodes on which a complete copy of the guest waits to be resumed. */
-  copiesOf(service: string): readonly number[];
-  /** An operator starts the service, or one resource, without Picket. False if it is active there already. */
-  startManually(service: string, node: number, resource?: string): boolean;
-  /** An operator manually stops the service on that node. */
-  cleanUp(service: string, node: number): void;
+  readonly guests: Guests;
+  /** The service's resources, including those of later configurations. */
+  resources(service: string): Iterable<string>;
+  /** Starts the guest on another node, regardless of its state on the source. */
+  readonly runOn: GuestParts['runOn'];
   /** Starts that were begun, in order: `service@node`. */
   readonly starts: readonly string[];
   readonly stops: readonly string[];
@@ -72,14 +67,15 @@ export interface ServiceWitness {
   paused?(service: string, node: number): void;
   /** A stop failed, and the service may still run. */
   stopFailed?(service: string, node: number): void;
-  /** The guest has moved to that node without Picket's involvement. */
-  migratedManually?(service: string, node: number): void;
-  /** An operator has manually stopped all remaining resources of the service on that node. */
-  cleanedUp(service: string, node: number): void;
   /** Whether the disks of a guest can be written on that node. */
   hasDisks(service: string, node: number): boolean;
   /** Whether one of those disks hangs, so that the guest cannot be killed. */
   isHung(service: string, node: number): boolean;
+}
+
+/** The systemd unit that the service needs, which a fault can remove. */
+export function unitOf(service: string): string {
+  return `${service.slice(service.indexOf(':') + 1)}.service`;
 }
 
 /** Creates the world's guests. `acts` is for their exclusive use. */
@@ -121,7 +117,7 @@ const RESUME_MS = 5;
 
 /** `ids` maps each service to its resource names. */
 export function createServiceWorld(
-  invariants: Invariants,
+  activity: Activity,
   dice: Dice,
   ids: ReadonlyMap<string, readonly string[]>,
   witness: ServiceWitness,
@@ -152,14 +148,14 @@ export function createServiceWorld(
   }
 
   function setActive(service: string, node: number, is: boolean, resource: string): void {
-    const before = invariants.where(service).includes(node);
-    invariants.active(service, node, is, resource);
+    const before = activity.where(service).includes(node);
+    activity.active(service, node, is, resource);
     witness.resourceChanged?.(
       `${service}/${resource}`,
       node,
       is ? attributes.get(`${service}@${node}/${resource}`) : undefined,
     );
-    const after = invariants.where(service).includes(node);
+    const after = activity.where(service).includes(node);
     if (before !== after) witness.activeChanged(service, node, after);
   }
 
@@ -191,7 +187,7 @@ export function createServiceWorld(
     const manner = of(service, node, resource).start ?? 'ok';
     const key = `${service}@${node}/${resource}`;
     starts.push(`${service}@${node}`);
-    invariants.startBegan(service, node, resource);
+    activity.startBegan?.(service, node, resource);
     witness.startBegins?.(service, node);
     starting.set(key, (starting.get(key) ?? 0) + 1);
     const over = (): void => void starting.set(key, (starting.get(key) ?? 1) - 1);
@@ -228,17 +224,14 @@ export function createServiceWorld(
     const manner = of(service, node, resource).stop ?? 'ok';
     stops.push(`${service}@${node}`);
     const resources = [resource, ...(ids.get(service) ?? [])];
-    if (resources.every((name) => invariants.isActive(service, node, name)))
+    if (resources.every((name) => activity.isActive(service, node, name)))
       witness.stopBegins?.(service, node);
     const failed = (): void => {
       witness.failed?.(service, node);
-      invariants.stopFailed(service, node);
+      activity.stopFailed?.(service, node);
       witness.stopFailed?.(service, node);
     };
-    if (
-      manner === 'hang' ||
-      (witness.isHung(service, node) && invariants.isActive(service, node, resource))
-    ) {
+    if (manner === 'hang' || (witness.isHung(service, node) && activity.isActive(service, node, resource))) {
       failed();
       return;
     }
@@ -259,25 +252,25 @@ export function createServiceWorld(
         run.exit(1, '', 'the guest is running on another host but still needs memory on this one');
         return;
       }
-      const ran = invariants.where(service).includes(node);
+      const ran = activity.where(service).includes(node);
       guests.ended(service, node);
       setActive(service, node, false, resource);
-      if (ran && !invariants.where(service).includes(node)) witness.stoppedThere?.(service, node);
-      invariants.proven(service, node, resource);
+      if (ran && !activity.where(service).includes(node)) witness.stoppedThere?.(service, node);
+      activity.proven?.(service, node, resource);
       run.exit(0);
     });
   }
 
   function pause(run: Run, service: string, node: number, resource: string): void {
     guests.setGuard(service, node, false);
-    if (invariants.setPaused(service, node, true, resource)) witness.paused?.(service, node);
+    if (activity.setPaused?.(service, node, true, resource)) witness.paused?.(service, node);
     run.exit(0);
   }
 
   function resume(run: Run, service: string, node: number, resource: string): void {
     run.after(RESUME_MS, () => {
       guests.resume(service, node);
-      invariants.setPaused(service, node, false, resource);
+      activity.setPaused?.(service, node, false, resource);
       run.exit(0);
     });
   }
@@ -288,9 +281,7 @@ export function createServiceWorld(
   }
 
   function isWithdrawn(service: string, node: number, resource: string): boolean {
-    return (
-      of(service, node, resource).monitor === 'withdrawn' && invariants.isActive(service, node, resource)
-    );
+    return of(service, node, resource).monitor === 'withdrawn' && activity.isActive(service, node, resource);
   }
 
   /** A passive probe takes no time, so that the periodic ones do not shift the random numbers of a scenario. */
@@ -299,7 +290,7 @@ export function createServiceWorld(
     if (manner === 'hang') return;
     if (manner === 'fail') run.exit(FAILED, '', 'simulated monitor failure');
     else if (guests.isBusy(service, node)) run.exit(BUSY, '', 'the guest is migrating');
-    else run.exit(invariants.isActive(service, node, resource) ? 0 : NOT_RUNNING);
+    else run.exit(activity.isActive(service, node, resource) ? 0 : NOT_RUNNING);
   }
 
   function monitor(run: Run, service: string, node: number, resource: string): void {
@@ -324,7 +315,7 @@ export function createServiceWorld(
         return;
       }
       const isTargetAbsent = run.command.args[4] !== undefined;
-      if (isTargetAbsent && guests.hasLeft(service, node) && invariants.where(service).length === 0) {
+      if (isTargetAbsent && guests.hasLeft(service, node) && activity.where(service).length === 0) {
         run.exit(1, '', 'the guest does not run on the target');
         return;
       }
@@ -334,12 +325,12 @@ export function createServiceWorld(
         run.exit(WITHDRAWN, '', WITHDRAWN_MESSAGE);
         return;
       }
-      const here = invariants.isActive(service, node, resource);
+      const here = activity.isActive(service, node, resource);
       if (here || run.command.env['MIGRATION'] === 'ended') guests.setGuard(service, node, false);
       if (here) witness.seenRunning?.(service, node);
       else witness.failed?.(service, node);
       if (!here && !starting.get(`${service}@${node}/${resource}`))
-        invariants.proven(service, node, resource);
+        activity.proven?.(service, node, resource);
       run.exit(here ? 0 : NOT_RUNNING, !here && guests.hasLeft(service, node) ? HAS_LEFT : '');
     });
   }
@@ -360,40 +351,13 @@ export function createServiceWorld(
       if (resource === undefined) allGone(service, node);
       else setActive(service, node, false, resource);
     },
-    migrateManually(service, node, to) {
-      if (guests.isOnItsWay(service) || guests.hasCopy(service, to)) return false;
-      for (const resource of known.get(service) ?? []) {
-        if (!invariants.isActive(service, node, resource)) continue;
-        invariants.comes(service, node, to, resource);
-        setActive(service, node, false, resource);
-        runOn({ service, resource, node }, to);
-        invariants.proven(service, node, resource);
-      }
-      witness.migratedManually?.(service, to);
-      witness.failed?.(service, to);
-      return true;
-    },
-    startManually(service, node, only) {
-      if (invariants.where(service).includes(node)) return false;
-      for (const resource of only === undefined ? (known.get(service) ?? []) : [only])
-        invariants.startedManually(service, node, resource);
-      witness.activeChanged(service, node, true);
-      witness.failed?.(service, node);
-      return true;
-    },
-    cleanUp(service, node) {
-      allGone(service, node);
-      witness.cleanedUp(service, node);
-      for (const resource of known.get(service) ?? []) invariants.proven(service, node, resource);
-    },
-    killGuard: (service, node) => guests.setGuard(service, node, false),
-    copiesOf: guests.waitingOn,
+    guests,
+    resources: (service) => known.get(service) ?? [],
+    runOn,
     starts,
     stops,
     active(service, node) {
-      const names = [...(known.get(service) ?? [])].filter((name) =>
-        invariants.isActive(service, node, name),
-      );
+      const names = [...(known.get(service) ?? [])].filter((name) => activity.isActive(service, node, name));
       return new Map(names.map((name) => [name, attributes.get(`${service}@${node}/${name}`) ?? '']));
     },
     program: (node) => (run) => {
@@ -414,7 +378,7 @@ export function createServiceWorld(
       else if (op === 'resume') resume(run, service, node, resource);
       else if (op === 'pause') pause(run, service, node, resource);
       else if (op === 'check-cancel') checkCancel(run, service, node);
-      else if (op === 'check-discard') run.exit(invariants.isActive(service, node, resource) ? 1 : 0);
+      else if (op === 'check-discard') run.exit(activity.isActive(service, node, resource) ? 1 : 0);
       else if (op === 'abort') guests.abort(run, guest);
       else {
         if (guests.isBusy(service, node)) witness.stopWaits?.(service, node);

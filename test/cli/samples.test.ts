@@ -2,6 +2,7 @@
  * Generates the sample output in the manual by running `picket` against two nodes in the simulator. A sample is an indented
  * block that begins with `# picket`. To update the pages, run: vitest run test/cli/samples.test.ts -u
  */
+
 import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { stripVTControlCharacters } from 'node:util';
@@ -23,6 +24,7 @@ import { loadSimulatedConfig } from '#src/sim/whatif/question.ts';
 import { bringUp } from '#src/sim/whatif/today.ts';
 import { usualTimes } from '#src/sim/whatif/usual-times.ts';
 import { asked, isWhole, serviceOn } from '#test/cluster/support/cluster.ts';
+import { untilOf } from '#test/simulator/until.ts';
 
 const SAMPLE = /^ {4}# picket .*\n(?:\n* {4}.*\n)*/gm;
 
@@ -89,7 +91,7 @@ function serve(): ReturnType<typeof serveControl> {
   const node = world.host(2).daemon as ClusterControl;
   const operations = implement(OPERATIONS, async (name, args) => {
     const result = invoke(node, name, args);
-    return result instanceof Promise ? asked(world, result) : result;
+    return result instanceof Promise ? asked({ until: untilOf(world) }, result) : result;
   });
   const control = { ...operations, events: node.events.bind(node), onEvent: node.onEvent.bind(node) };
   return serveControl({
@@ -112,8 +114,8 @@ async function sampleFiles(): Promise<void> {
 async function sampleFailover(): Promise<void> {
   const { world, power } = cluster;
   power.crash(world.host(1));
-  await world.until('the failover', () => serviceOn(world, 2, 'service:shop').owner === 'node2');
-  await world.until('the failback', isFailedBack, 300_000);
+  await untilOf(world)('the failover', () => serviceOn(world, 2, 'service:shop').owner === 'node2');
+  await untilOf(world)('the failback', isFailedBack, 300_000);
   await world.run(60_000);
   await sample('status');
 }

@@ -1,8 +1,8 @@
 /** Neither the reporting code that runs in the core nor the data of a reporting part can prevent a failover. */
 import { expect, test } from 'vitest';
 import type { Condition } from '#src/conditions/types.ts';
-import { INJECTED } from '#src/sim/node.ts';
 import { asked, isWhole, prefers, runningCluster } from '#test/cluster/support/cluster.ts';
+import { INJECTED } from '#test/simulator/node.ts';
 import { createWorld } from '#test/simulator/world.ts';
 import type { World } from '#test/simulator/world-type.ts';
 

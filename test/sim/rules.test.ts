@@ -2,13 +2,13 @@
 import { describe, expect, test } from 'vitest';
 import type { View } from '#src/membership/types.ts';
 import type { SimHost } from '#src/sim/host.ts';
-import { createInvariants, Violation } from '#src/sim/invariants.ts';
 import { asked, isWhole, runningCluster } from '#test/cluster/support/cluster.ts';
 import type { Action } from '#test/simulator/actions/action.ts';
 import { type ClusterPlan, clusterConfig } from '#test/simulator/cluster-config.ts';
 import { AS_IN_THE_GUIDE } from '#test/simulator/pair/config.ts';
 import { createPair } from '#test/simulator/pair/pair.ts';
 import { createFencingInvariants } from '#test/simulator/rules/fencing-invariants.ts';
+import { createInvariants, Violation } from '#test/simulator/rules/invariants.ts';
 import { hasNoEligibleNode } from '#test/simulator/rules/obstacles.ts';
 import { createPeerInvariants } from '#test/simulator/rules/peer-invariants.ts';
 import { createViewInvariants } from '#test/simulator/rules/view-invariants.ts';

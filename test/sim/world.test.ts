@@ -1,8 +1,8 @@
 /** The simulated world: reproducible runs, event ordering, and detection of rule violations. */
 import { describe, expect, test } from 'vitest';
 import { createTimeline } from '#src/sim/clock.ts';
-import { createInvariants } from '#src/sim/invariants.ts';
 import { createDice } from '#src/sim/random.ts';
+import { createInvariants } from '#test/simulator/rules/invariants.ts';
 import { readScenarioConfig } from '#test/simulator/scenario/config.ts';
 import { randomSimulation } from '#test/simulator/scenario/random.ts';
 import { createWorld, createWorldFrom } from '#test/simulator/world.ts';

@@ -3,20 +3,20 @@
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Bridges } from '#src/sim/bridges.ts';
-import type { DrbdWorld } from '#src/sim/drbd.ts';
-import type { SimHost } from '#src/sim/host.ts';
-import type { LockWorld } from '#src/sim/lock-manager.ts';
-import type { WorldLog } from '#src/sim/log.ts';
-import type { MemoryWorld } from '#src/sim/memory.ts';
 import type { Network } from '#src/sim/network.ts';
 import type { Dice } from '#src/sim/random.ts';
-import type { ServiceWorld } from '#src/sim/services.ts';
 import type { SimWitness } from '#src/sim/witness.ts';
 import type { Action } from '#test/simulator/actions/action.ts';
+import type { LockWorld } from '#test/simulator/lock-manager.ts';
+import type { WorldLog } from '#test/simulator/log.ts';
 import type { Counts, Exempt } from '#test/simulator/rules/counts.ts';
+import type { TestDrbd } from './drbd.ts';
+import type { TestHost } from './host.ts';
 import type { Outsider } from './outsider.ts';
 import type { PowerWorld } from './power.ts';
+import type { CheckedMemory } from './rules/memory.ts';
 import type { PairHistory } from './rules/pair-history.ts';
+import type { TestServices } from './services.ts';
 
 /** A log line: a daemon's event, or a ground-truth event if `who` is `world`. */
 export interface WorldEvent {
@@ -39,13 +39,13 @@ export interface World {
   readonly network: Network;
   readonly bridges: Pick<Bridges, 'setFiltering' | 'setUplinks' | 'override' | 'reaches' | 'restart'>;
   readonly power: PowerWorld;
-  readonly services: ServiceWorld;
-  readonly drbd: DrbdWorld;
-  readonly memory: Pick<MemoryWorld, 'set' | 'fits'>;
+  readonly services: TestServices;
+  readonly drbd: TestDrbd;
+  readonly memory: Pick<CheckedMemory, 'set' | 'fits'>;
   /** See DirectiveInvariants. */
   lifting(): void;
   readonly locks: Pick<LockWorld, 'wrong' | 'mount' | 'unmount' | 'withdraw' | 'install'>;
-  readonly hosts: readonly SimHost[];
+  readonly hosts: readonly TestHost[];
   readonly pingTarget: Outsider;
   readonly witness: Outsider & Pick<SimWitness, 'replace' | 'restart' | 'setDisk'>;
   readonly log: WorldLog;
@@ -60,7 +60,7 @@ export interface World {
   /** Whether an operator's standby, reboot or stop of the node may still apply. */
   isEvacuated(node: number): boolean;
   /** The host with that id; throws when there is none. */
-  host(id: number): SimHost;
+  host(id: number): TestHost;
   powerOnAll(): void;
   /** Applies an action immediately. The nodes and services that it names must exist. */
   apply(what: Action): void;

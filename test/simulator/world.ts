@@ -2,17 +2,25 @@
  * The world of the tests: the simulated cluster of `picket simulate`, with fence devices, faults and operators. The rules are
  * checked against the real state after every step.
  */
+
 import type { Millis } from '#src/base/ports.ts';
+import type { HostCheck } from '#src/cluster/base/configuration.ts';
 import { differingResources } from '#src/cluster/ledger/difference-records.ts';
 import { copyRecordOf } from '#src/cluster/ledger/drbd-records.ts';
+import type { AgentRegistry } from '#src/config/agent.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { createTimeline } from '#src/sim/clock.ts';
+import type { DaemonHooks } from '#src/sim/daemon-run.ts';
+import { isAttached } from '#src/sim/drbd.ts';
+import type { Life } from '#src/sim/life.ts';
 import { createDice } from '#src/sim/random.ts';
 import {
   type WorldOptions as ClusterOptions,
   createWorld as createCluster,
+  devicesOf,
+  type Extensions,
   hasDrbd,
   type MorePrograms,
-  type Observer,
 } from '#src/sim/world.ts';
 import { apply } from '#test/simulator/actions/apply-action.ts';
 import { BACKUP_PROGRAM, backupProgram } from '#test/simulator/actions/backups.ts';
@@ -22,8 +30,18 @@ import { meet, repair, settle } from '#test/simulator/rules/ending.ts';
 import { readLedger } from '#test/simulator/rules/ledger-file.ts';
 import { createRequests } from '#test/simulator/rules/requests.ts';
 import { type ClusterPlan, clusterConfig } from './cluster-config.ts';
+import { createWebhooks, HTTP_PROGRAM, type InspectedHost, simulatedAgents } from './daemon.ts';
+import { createDataDisks } from './data-disks.ts';
+import { extendDrbd } from './drbd.ts';
+import { extendHost, settingsOf, type TestHost } from './host.ts';
+import { createKeyFiles, rotatedKeys } from './key-files.ts';
+import { createLockWorld, MOUNT_PROGRAM } from './lock-manager.ts';
+import { createWorldLog } from './log.ts';
+import { TestNode } from './node.ts';
 import { outsider } from './outsider.ts';
+import { answersPing, createPingTarget, PING_PROGRAM } from './ping-target.ts';
 import { createPowerWorld, FENCE_PROGRAM, STORAGE_FENCE_PROGRAM } from './power.ts';
+import { simulatedRequirements } from './requirements.ts';
 import { createContact } from './rules/contact.ts';
 import { createDirectiveInvariants } from './rules/directive-invariants.ts';
 import { createDiskInvariants } from './rules/disk-invariants.ts';
@@ -34,6 +52,8 @@ import { createFalseReadings } from './rules/false-readings.ts';
 import { createFencingInvariants } from './rules/fencing-invariants.ts';
 import { createFrameInvariants } from './rules/frame-invariants.ts';
 import { createHarmJudge } from './rules/harm.ts';
+import { createInvariants, Violation } from './rules/invariants.ts';
+import { createCheckedMemory } from './rules/memory.ts';
 import { createPairHistory } from './rules/pair-history.ts';
 import { createPeerInvariants } from './rules/peer-invariants.ts';
 import { withRecordCheck } from './rules/record-invariants.ts';
@@ -41,15 +61,31 @@ import { createRelationInvariants } from './rules/relation-invariants.ts';
 import { createStatusInvariants, STATUS_EVERY_MS } from './rules/status-invariants.ts';
 import { createStopInvariants } from './rules/stop-invariants.ts';
 import { createViewInvariants } from './rules/view-invariants.ts';
+import { withManualChanges } from './services.ts';
+import { untilOf } from './until.ts';
 import type { Fault, World, WorldEvent } from './world-type.ts';
 
 const POWER_ON_SALT = 0x90e4;
+const LOCKS_SALT = 0x10c5;
+const LOG_TAIL = 150;
 /** The interval for checking that nodes without a daemon are no longer considered up. */
 const PEERS_EVERY_MS = 1_000;
 /** The interval for sampling the faults that justify a fence or a stop. */
 const SAMPLE_EVERY_MS = 100;
 
-export interface WorldOptions extends Omit<ClusterOptions, 'programs' | 'timerReader'> {
+export interface WorldOptions
+  extends Omit<ClusterOptions, 'programs' | 'timerReader' | 'agents' | 'simulatesDrbd'> {
+  /** The resource agents, by default those in daemon.ts. Overriding them disables the DRBD simulation. A function is called for each daemon. */
+  readonly agents?: AgentRegistry | (() => AgentRegistry) | undefined;
+  /** Set to false if the hosts get DRBD's programs from `more`. */
+  readonly simulatesDrbd?: boolean;
+  /** The host check of each node. By default, hosts are not checked. */
+  readonly hostCheckOf?: (node: number) => HostCheck;
+  /** What the inspections of each host find. By default, hosts are not inspected. */
+  readonly inspectedOf?: (node: number) => InspectedHost;
+  /** Rules whose violation does not end the run. */
+  readonly ignored?: readonly string[];
+
   /** Whether a DRBD device that `more` provides is disconnected, which can justify a fence. */
   readonly isDrbdDisconnected?: () => boolean;
   /** Set to false to skip the safety checks, which assume the short timeouts of the simulator's own agents. */
@@ -74,12 +110,23 @@ export function createWorldFrom(
   more?: MorePrograms,
   { isDrbdDisconnected, judged = true, judgesTakeover = false, ...options }: WorldOptions = {},
 ): World {
+  const { agents = simulatedAgents, simulatesDrbd = options.agents === undefined } = options;
+  const timeline = createTimeline();
+  const now = (): number => timeline.now;
   const events: WorldEvent[] = [];
   const record = (text: string): void => void events.push({ at: now(), who: 'world', text });
   const faults = new Map<Fault, number>();
   const count = (kind: Fault): void => void faults.set(kind, (faults.get(kind) ?? 0) + 1);
   const counter = createCounter();
   const lives = new Map<number, number>();
+  const log = createWorldLog(now, counter.logged);
+  const invariants = createInvariants(now, options.ignored);
+  const memory = createCheckedMemory(invariants);
+  const initialKeys = createKeyFiles(config.name);
+  const dataDisks = createDataDisks(timeline, simulatesDrbd ? devicesOf(config).size : 0, (node, minor) =>
+    isAttached(drbd.devices[minor]?.sides[node - 1]),
+  );
+  const withWebhooks = new Set<number>();
   /**
    * As with S2, starts are excused on a node whose device reported a false result. Further resources of a service that
    * already runs on the node are also excused, because the start of the first resource covered them.
@@ -88,7 +135,55 @@ export function createWorldFrom(
     const isContinuation = invariants.where(service).includes(node) || drbd.isInUse(service, node);
     views.startBegins(service, node, isContinuation || invariants.excused.has(node));
   };
-  const observer: Observer = {
+  const locks = createLockWorld({
+    timeline,
+    dice: createDice(seed ^ LOCKS_SALT),
+    report: invariants.report,
+    nodes: config.nodes.map(({ id }) => id),
+    excused: () => invariants.excused.size > 0,
+    begins: checkStart,
+  });
+
+  function daemonHooks(node: number, life: Life): DaemonHooks {
+    const own = host(node);
+    own.hasClusterKey = own.keyFile === 'shared';
+    const rotated =
+      own.hasClusterKey &&
+      rotatedKeys(
+        own.disk,
+        hosts.map(({ disk }) => disk),
+        config,
+      );
+    const { drbd: drbdTools, ...inspected } = options.inspectedOf?.(node) ?? {};
+    return {
+      keys: rotated || initialKeys(node, own.keyFile),
+      drbd: drbdTools,
+      configured: (version) => stops.configured(version),
+      firstConfig: settingsOf(own),
+      createNode: (deps) =>
+        new TestNode({
+          ...deps,
+          store: withRecordCheck(deps.store, deps.incarnation, (text) => report('S8', text)),
+          ports: {
+            ...deps.ports,
+            lockManager: locks.port(node, life),
+            ...(withWebhooks.has(node) && { webhooks: createWebhooks(deps.ports.commands) }),
+          },
+          ...(options.hostCheckOf && { hasHostChecks: true, checkHost: options.hostCheckOf(node) }),
+          ...inspected,
+          checkRequirements: simulatedRequirements(node, (service) => services.isUnitMissing(service, node)),
+        }),
+    };
+  }
+
+  const observer: Extensions = {
+    timeline,
+    activity: invariants,
+    memory,
+    disks: dataDisks,
+    keys: initialKeys(0, 'shared'),
+    logOf: log.of,
+    reachesRouter: (node) => pings.isReachable(node),
     services: {
       startBegins(service, node) {
         if (!locks.isContinuingStart(service, node)) checkStart(service, node);
@@ -124,7 +219,6 @@ export function createWorldFrom(
         count('stop-failed');
         failedStops.failed(service, node);
       },
-      migratedManually: (service, node) => views.comesTo(service, node),
       resourceChanged: (resource, node, attributes) => disks.changed(resource, node, attributes),
     },
     guests: {
@@ -146,14 +240,17 @@ export function createWorldFrom(
     },
     sessions: { sent: (node, frame) => frames.sent(node, frame) },
     host: (node) => ({
-      fact: record,
-      began() {
+      fact(text) {
+        log.note('world', text);
+        record(text);
+      },
+      cannotStart: ({ message }) => log.note(host(node).name, `the daemon cannot start: ${message}`),
+      began(life) {
         lives.set(node, (lives.get(node) ?? 0) + 1);
         fencing.began(node);
+        return daemonHooks(node, life);
       },
       made: (daemon) => requests.watch(host(node), daemon),
-      configured: (version) => stops.configured(version),
-      watchStore: (store, writer) => withRecordCheck(store, writer, (text) => report('S8', text)),
       resetMissed: () => invariants.excuse(node),
       bitten() {
         stops.watchdogExpired(node);
@@ -175,19 +272,19 @@ export function createWorldFrom(
       contact.powerLost(node);
     },
     hasLostPower(node) {
+      locks.powerLost(node);
+      invariants.off(node);
       falseReadings.powerLost(node);
       // The fence method `self` relies on elapsed time, so the check uses the real power loss as proof.
       if (config.nodes.some(({ id, fence }) => id === node && fence.some(({ self }) => self === true)))
         invariants.nodeProven(node);
     },
-    mountBegins: checkStart,
     isBarred(node, resource) {
       const ledger = new Map(readLedger(host(node).disk)?.records.map((one) => [one.key, one]));
       const own = copyRecordOf(ledger, node, resource);
       const mark = copyRecordOf(ledger, 3 - node, resource)?.diverged;
       return own?.needsComparison === true || (mark !== undefined && !own?.supersedes?.includes(mark.since));
     },
-    logged: counter.logged,
     check() {
       if (!judged) return;
       views.observe();
@@ -199,13 +296,20 @@ export function createWorldFrom(
     seed,
     {
       ...options,
-      programs: (node) =>
-        new Map([
+      agents: typeof agents === 'function' ? agents : () => agents,
+      simulatesDrbd,
+      programs(node) {
+        const added = more?.(node);
+        if (added?.has(HTTP_PROGRAM)) withWebhooks.add(node);
+        return new Map([
+          [MOUNT_PROGRAM, (run) => locks.program(node, services.program(node))(run)],
+          [PING_PROGRAM, (run) => pings.program(node)(run)],
           [FENCE_PROGRAM, (run) => power.program(node)(run)],
           [STORAGE_FENCE_PROGRAM, (run) => power.program(node)(run)],
           [BACKUP_PROGRAM, backupProgram],
-          ...(more?.(node) ?? []),
-        ]),
+          ...(added ?? []),
+        ]);
+      },
       timerReader: (by) => (node, answer) => power.timerReader(by)(node, answer),
       heard(node, event, scope) {
         events.push({ at: now(), who: host(node).name, text: `${event.name} ${event.message}`, event });
@@ -215,10 +319,24 @@ export function createWorldFrom(
     },
     observer,
   );
-  const { timeline, network, hosts, host, services, invariants, drbd, locks, memory } = cluster;
-  const { witness, pings, log, replicates, run } = cluster;
-  const [powerDice, intruderDice] = cluster.spareDice;
-  const now = (): number => timeline.now;
+  const { network, witness, replicates } = cluster;
+  const hosts = cluster.hosts.map((one) => extendHost(one, timeline));
+  const host = cluster.host as (id: number) => TestHost;
+  const drbd = extendDrbd(cluster.drbd, dataDisks);
+  const services = withManualChanges(cluster.services, invariants, {
+    ...observer.services,
+    activeChanged(service, node, is) {
+      cluster.bridges.activeChanged(service, node);
+      observer.services?.activeChanged(service, node, is);
+    },
+    migratedManually: (service, node) => views.comesTo(service, node),
+    cleanedUp: drbd.demote,
+  });
+  const [powerDice, intruderDice, pingDice] = cluster.spareDice;
+  const pings = createPingTarget(pingDice, (by, address) => {
+    const place = network.find({ host: address, port: 0 });
+    return place && answersPing(network, by, host(place.node), place.link);
+  });
   const contact = createContact({ config, hosts: () => hosts, network, now });
   const relations = createRelationInvariants(config.services, invariants);
   const disks = createDiskInvariants(invariants.report);
@@ -362,6 +480,17 @@ export function createWorldFrom(
     timeline.after(SAMPLE_EVERY_MS, sample);
   }
 
+  const withContext = (text: string): string => `seed ${seed}: ${text}\n${log.tail(LOG_TAIL)}`;
+
+  function failWithContext(error: unknown): never {
+    const isViolation = error instanceof Violation;
+    const cause =
+      error instanceof Error ? (isViolation ? error.message : (error.stack ?? error.message)) : String(error);
+    const message = withContext(cause);
+    throw isViolation ? new Violation(error.rule, error.at, error.detail, message) : new Error(message);
+  }
+  const run = (ms: Millis): Promise<void> => cluster.run(ms).catch(failWithContext);
+
   const world: World = {
     get now() {
       return timeline.now;
@@ -396,7 +525,7 @@ export function createWorldFrom(
     },
     report: record,
     run,
-    until: cluster.until,
+    until: (...args) => untilOf(world, withContext)(...args),
     async repair() {
       log.note('scenario', 'everything is repaired');
       repair(world);
@@ -409,7 +538,7 @@ export function createWorldFrom(
       );
       directives.end();
       checkStatus();
-      cluster.check();
+      await Promise.try(cluster.check).catch(failWithContext);
     },
     where: (service) => invariants.where(service),
     drbd,

@@ -136,17 +136,21 @@ export function createSimulatedCluster(
     };
   }
 
-  const world = createWorld(config, SEED, {
-    programs,
-    agents: stubAgents.registry,
-    simulatesDrbd,
-    replicationLink: roles.replication ?? 0,
-    bridgeOf,
-    timerReader: power.timerReader,
-    bootTime: () => (begun ? (times.boot ?? USUAL_BOOT) : QUICK_BOOT),
-    activeChanged: (service) => uptime.observe(service),
-    heard: (node, event) => void heard.push({ at: world.now, by: world.host(node).name, event }),
-  });
+  const world = createWorld(
+    config,
+    SEED,
+    {
+      programs,
+      agents: stubAgents.registry,
+      simulatesDrbd,
+      replicationLink: roles.replication ?? 0,
+      bridgeOf,
+      timerReader: power.timerReader,
+      bootTime: () => (begun ? (times.boot ?? USUAL_BOOT) : QUICK_BOOT),
+      heard: (node, event) => void heard.push({ at: world.now, by: world.host(node).name, event }),
+    },
+    { services: { activeChanged: uptime.observe } },
+  );
   for (const { name } of config.health) surroundings.setCheck(name, undefined, true);
   world.drbd.setLossTime(DRBD_LOSS);
   for (const { id, name } of config.nodes) {
@@ -183,17 +187,11 @@ export function createSimulatedCluster(
 type Duration = (times: SimulatedTimes, service: string, type: string) => Millis;
 
 /** The time that each operation takes in addition to the simulator's own. Monitoring takes none. */
-const DURATIONS: Readonly<Record<Change, Duration | undefined>> = {
+const DURATIONS: Readonly<Partial<Record<Change, Duration>>> = {
   start: (times, service, type) => times.start(service, type),
   stop: (times, _, type) => times.stop(type),
   migrate: () => USUAL_MIGRATION,
   'migrate-paused': () => USUAL_MIGRATION,
-  prepare: undefined,
-  pause: undefined,
-  resume: undefined,
-  'check-cancel': undefined,
-  'check-discard': undefined,
-  abort: undefined,
 };
 
 /** Puts a device into the state that it has in a running cluster. */

@@ -35,26 +35,17 @@ export function failuresOf(config: ClusterConfig, placed: ReadonlyMap<string, st
   const ofNodes = some.flatMap(([node, ...others]) =>
     node === undefined ? [] : nodeFailures(node, others, config),
   );
-  const switches = heartbeat.links.map((link): Failure => {
-    return { kind: 'switch', part: link, alike: [], events: [`cut link ${link}`] };
+  const shared = (kind: Failure['kind'], part: string, event: string): Failure => ({
+    kind,
+    part,
+    alike: [],
+    events: [event],
   });
-  const gateway: Failure = {
-    kind: 'gateway',
-    part: 'gateway',
-    alike: [],
-    events: ['gateway does not answer'],
-  };
-  const witness: Failure = {
-    kind: 'witness',
-    part: 'witness',
-    alike: [],
-    events: ['witness does not answer'],
-  };
   return [
     ...ofNodes,
-    ...switches,
-    ...(heartbeat.ping.length > 0 ? [gateway] : []),
-    ...(quorum.witness === undefined ? [] : [witness]),
+    ...heartbeat.links.map((link) => shared('switch', link, `cut link ${link}`)),
+    ...(heartbeat.ping.length > 0 ? [shared('gateway', 'gateway', 'gateway does not answer')] : []),
+    ...(quorum.witness === undefined ? [] : [shared('witness', 'witness', 'witness does not answer')]),
     ...firstOfEach(some.flatMap(deviceFailures)),
     ...serviceFailures(config, placed),
   ];
@@ -117,12 +108,7 @@ function firstOfEach(failures: readonly Failure[]): readonly Failure[] {
 }
 
 function groupBy<T>(all: readonly T[], keyOf: (one: T) => string): readonly (readonly T[])[] {
-  const groups = new Map<string, T[]>();
-  for (const one of all) {
-    const key = keyOf(one);
-    groups.getOrInsert(key, []).push(one);
-  }
-  return [...groups.values()];
+  return [...Map.groupBy(all, keyOf).values()];
 }
 
 /** The settings that determine how the cluster recovers from losing a node, ignoring its current services. */

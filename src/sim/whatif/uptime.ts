@@ -84,7 +84,7 @@ export function createUptime(
     if ((last?.up ?? false) === up) return;
     const isHandover = last?.migrated === true && now - last.at < HANDOVER_MS;
     if ((isHandover || last?.at === now) && all.length > 1) all.pop();
-    else all.push({ at: now, up, migrated: !up && world().services.copiesOf(service).length > 0 });
+    else all.push({ at: now, up, migrated: !up && world().services.guests.waitingOn(service).length > 0 });
   }
 
   function sample(): void {

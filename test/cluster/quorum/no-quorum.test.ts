@@ -3,7 +3,6 @@ import { describe, expect, test } from 'vitest';
 import { createNoQuorum } from '#src/cluster/quorum/no-quorum.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { createLife } from '#src/sim/life.ts';
-import { createWorldLog } from '#src/sim/log.ts';
 import { redundancy } from '#src/views/derived/redundancy.ts';
 import { pageView } from '#src/views/web/page-view.ts';
 import {
@@ -15,6 +14,7 @@ import {
   statusOf,
 } from '#test/cluster/support/cluster.ts';
 import { type ClusterPlan, clusterConfig } from '#test/simulator/cluster-config.ts';
+import { createWorldLog } from '#test/simulator/log.ts';
 import type { World } from '#test/simulator/world-type.ts';
 
 const PLAN: ClusterPlan = {

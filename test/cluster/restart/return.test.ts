@@ -161,7 +161,7 @@ test('a coordinator that dies in the middle of a change leaves nothing undecided
 
 test('a full disk on one node does not interrupt any service', async () => {
   const world = await runningCluster(TWO);
-  world.host(2).disk.fill();
+  world.host(2).disk.room = world.host(2).disk.used();
   world.host(1).powerOff();
   await world.until('all runs on node 2', () =>
     ['a', 'b'].every((name) => world.where(`service:${name}`).includes(2)),

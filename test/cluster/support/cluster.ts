@@ -1,9 +1,11 @@
 /** Simulated clusters in their initial state, and queries for scenarios. */
+
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { CoreState } from '#src/cluster/reporter/view.ts';
 import { stateShown } from '#src/resources/rules/stored-entry.ts';
+import type { World as SimWorld } from '#src/sim/world.ts';
 import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
 import { createWorld } from '#test/simulator/world.ts';
 import type { World } from '#test/simulator/world-type.ts';
@@ -17,7 +19,7 @@ export async function runningCluster(plan: ClusterPlan, seed = 1): Promise<World
 }
 
 /** Whether every node is a member of one view and every enabled service is reported as started. */
-export function isWhole(world: Pick<World, 'hosts'>): boolean {
+export function isWhole(world: Pick<SimWorld, 'hosts'>): boolean {
   // Tests call this twenty times per simulated second, and building a status costs more than simulating that time.
   if (!world.hosts.every(({ daemon }) => daemon && mayBeWhole(daemon.core.state, world.hosts.length)))
     return false;
@@ -41,7 +43,7 @@ function isSettled({ state }: { readonly state: string }): boolean {
   return state === 'started' || state === 'disabled';
 }
 
-export function statusOf(world: Pick<World, 'host'>, node: number): StatusDocument {
+export function statusOf(world: Pick<SimWorld, 'host'>, node: number): StatusDocument {
   const status = world.host(node).daemon?.status();
   if (status === undefined) throw new Error(`node ${node} has no daemon now`);
   return status;
@@ -49,7 +51,7 @@ export function statusOf(world: Pick<World, 'host'>, node: number): StatusDocume
 
 /** The status of a service on that node. */
 export function serviceOn(
-  world: Pick<World, 'host'>,
+  world: Pick<SimWorld, 'host'>,
   node: number,
   service: string,
 ): StatusDocument['services'][number] {

@@ -1,9 +1,9 @@
 /** The reference pair with an alert program, which can deliver only while its host reaches the router. */
 import type { Millis } from '#src/base/ports.ts';
 import type { Alert } from '#src/reporting/alerts/alert.ts';
-import { HTTP_PROGRAM } from '#src/sim/daemon-run.ts';
 import { EPOCH_MS } from '#src/sim/host.ts';
 import type { Program } from '#src/sim/processes.ts';
+import { HTTP_PROGRAM } from '#test/simulator/daemon.ts';
 import type { Wiring } from '#test/simulator/pair/config.ts';
 import { createPair, type Pair } from '#test/simulator/pair/pair.ts';
 

@@ -1,12 +1,12 @@
 /** Every outage is reported, however short it is and whatever else happens before its alert is delivered. */
 import { expect, onTestFinished, test } from 'vitest';
 import type { Alert } from '#src/reporting/alerts/alert.ts';
-import type { SimulatedNode } from '#src/sim/node.ts';
 import type { Program } from '#src/sim/processes.ts';
 import { isWhole, prefers, statusOf } from '#test/cluster/support/cluster.ts';
 import { res } from '#test/cluster/support/configs.ts';
 import type { Action } from '#test/simulator/actions/action.ts';
 import { clusterConfig } from '#test/simulator/cluster-config.ts';
+import type { TestNode } from '#test/simulator/node.ts';
 import { AS_IN_THE_GUIDE } from '#test/simulator/pair/config.ts';
 import { createWorldFrom } from '#test/simulator/world.ts';
 import { type AlertedPair, MINUTE, PROGRAM, startAlertedPair } from './alerted-pair.ts';
@@ -93,7 +93,7 @@ test('a guest that crashes while no daemon is running is reported', async () => 
 
 test('a crash of a guest is reported by the part that starts after it', async () => {
   const pair = await start();
-  const repairs = pair.world.hosts.map(({ daemon }) => (daemon as SimulatedNode).breakParts(['alerts']));
+  const repairs = pair.world.hosts.map(({ daemon }) => (daemon as TestNode).breakParts(['alerts']));
   crashGuest(pair);
   await pair.run(2 * MINUTE);
   for (const repair of repairs) repair();
@@ -103,7 +103,7 @@ test('a crash of a guest is reported by the part that starts after it', async ()
 
 test('a failover is reported without the detailed status', async () => {
   const pair = await start();
-  (pair.world.host(2).daemon as SimulatedNode).breakParts(['status']);
+  (pair.world.host(2).daemon as TestNode).breakParts(['status']);
   await pair.until('the warning', () => pair.alerts.length > 0, 2 * MINUTE);
   pair.setBootTime(1, 60 * MINUTE);
   pair.world.apply({ kind: 'power-off', node: 1 });

@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest';
 import type { Alert } from '#src/reporting/alerts/alert.ts';
 import type { Notification } from '#src/reporting/alerts/notifier.ts';
-import type { SimulatedNode } from '#src/sim/node.ts';
 import type { Program } from '#src/sim/processes.ts';
 import { asked, eventsOf, isWhole } from '#test/cluster/support/cluster.ts';
 import { clusterConfig } from '#test/simulator/cluster-config.ts';
+import type { TestNode } from '#test/simulator/node.ts';
 import { AS_IN_THE_GUIDE } from '#test/simulator/pair/config.ts';
 import { createWorldFrom } from '#test/simulator/world.ts';
 import { type AlertedPair, MINUTE, PROGRAM, startAlertedPair } from './alerted-pair.ts';
@@ -14,8 +14,7 @@ const XML = `${PROGRAM}<alert ping="http://switch.invalid/id" interval="10s"/>`;
 const service = 'service:guest1';
 
 const start = (): Promise<AlertedPair> => startAlertedPair({ ...AS_IN_THE_GUIDE, guests: 1 }, 1, XML);
-const daemon = ({ world }: Pick<AlertedPair, 'world'>, node: number) =>
-  world.host(node).daemon as SimulatedNode;
+const daemon = ({ world }: Pick<AlertedPair, 'world'>, node: number) => world.host(node).daemon as TestNode;
 const sent = ({ alerts }: AlertedPair) =>
   alerts.map(({ sender, phase, severity }) => `${sender} ${phase} ${severity}`);
 const codes = (alert?: Alert) => alert?.problems.map(({ code }) => code);

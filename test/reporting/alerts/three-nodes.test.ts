@@ -2,11 +2,11 @@
 import { expect, test } from 'vitest';
 import type { Millis } from '#src/base/ports.ts';
 import type { Alert } from '#src/reporting/alerts/alert.ts';
-import { HTTP_PROGRAM } from '#src/sim/daemon-run.ts';
 import type { Program } from '#src/sim/processes.ts';
 import { isWhole } from '#test/cluster/support/cluster.ts';
 import type { Action } from '#test/simulator/actions/action.ts';
 import { type ClusterPlan, clusterConfig } from '#test/simulator/cluster-config.ts';
+import { HTTP_PROGRAM } from '#test/simulator/daemon.ts';
 import { createWorldFrom } from '#test/simulator/world.ts';
 import { MINUTE } from './alerted-pair.ts';
 

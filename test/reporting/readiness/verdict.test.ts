@@ -6,11 +6,11 @@ import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { assessMembers, type VerdictInput } from '#src/reporting/readiness/verdict.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { simulatedAgents } from '#src/sim/daemon-run.ts';
 import { readinessSummary } from '#src/views/readiness-text.ts';
 import { ledgerOf, record, view } from '#test/membership/support/samples.ts';
 import { entry, NOW } from '#test/resources/service-samples.ts';
 import { type ClusterPlan, clusterConfig } from '#test/simulator/cluster-config.ts';
+import { simulatedAgents } from '#test/simulator/daemon.ts';
 
 interface Situation extends Partial<Omit<ClusterPlan, 'services'>> {
   /** The services run on node1 unless their entry differs. */

@@ -2,14 +2,16 @@
  * The external events that can affect a simulated cluster: operator actions, and faults in power, cables, devices,
  * disks and clocks. A scenario is a list of timed actions, read from a file or generated from a seed.
  */
+
 import type { RestrictVerb, ServiceVerb } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { DiskMode } from '#src/sim/disk.ts';
 import type { Manner } from '#src/sim/guests.ts';
-import type { Errno, InterfaceMode, SocketCall } from '#src/sim/interfaces.ts';
-import type { KeyFile } from '#src/sim/key-files.ts';
-import type { KernelVersion } from '#src/sim/lock-manager.ts';
+import type { InterfaceMode, SocketCall } from '#src/sim/interfaces.ts';
 import type { WorkingResets } from '#src/sim/watchdog.ts';
+import type { Errno } from '#test/simulator/errnos.ts';
+import type { KeyFile } from '#test/simulator/key-files.ts';
+import type { KernelVersion } from '#test/simulator/lock-manager.ts';
 
 /** A node ID. */
 type At = number;

@@ -6,8 +6,8 @@
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
-import type { Invariants } from '#src/sim/invariants.ts';
 import { createDice } from '#src/sim/random.ts';
+import type { Invariants } from '#test/simulator/rules/invariants.ts';
 import type { World } from '#test/simulator/world-type.ts';
 import { useAllData } from './drbd-operator.ts';
 import { type Although, asks, type OperatorParts, type Typed, type } from './operators.ts';

@@ -1,13 +1,16 @@
 /** Applies actions to a simulated world. */
+
 import { startOrder } from '#src/config/resources/order.ts';
 import { LEDGER } from '#src/sim/daemon-run.ts';
-import { RESTART_MS, type SimHost } from '#src/sim/host.ts';
+import { RESTART_MS } from '#src/sim/host.ts';
 import { FAIR } from '#src/sim/network.ts';
 import type { OpenConnection } from '#src/sim/sessions.ts';
+import type { TestHost } from '#test/simulator/host.ts';
 import type { World } from '#test/simulator/world-type.ts';
 import type { Action } from './action.ts';
 import { type AdviceParts, followAdvice } from './advice.ts';
 import { startBackup } from './backups.ts';
+import { corruptFile } from './corrupt.ts';
 import { resolveSplitBrains, useData } from './drbd-operator.ts';
 import type { Intruders } from './intruders.ts';
 import { asks, type } from './operators.ts';
@@ -182,22 +185,22 @@ export function apply(parts: ActionParts, what: Action): boolean {
 }
 
 function changes(
-  host: SimHost,
+  host: TestHost,
   what: 'powered' | 'hasDaemon' | 'paused' | 'still',
-  act: (host: SimHost) => void,
+  act: (host: TestHost) => void,
 ): boolean {
   const before = host[what];
   act(host);
   return host[what] !== before;
 }
 
-function withDaemon(host: SimHost, act: (host: SimHost) => void): boolean {
+function withDaemon(host: TestHost, act: (host: TestHost) => void): boolean {
   if (!host.hasDaemon) return false;
   act(host);
   return true;
 }
 
-function reset(host: SimHost): boolean {
+function reset(host: TestHost): boolean {
   if (!host.powered) return false;
   host.powerOff();
   host.powerOn();
@@ -223,7 +226,7 @@ function flap({ world, after }: ActionParts, { node, down, up, times }: Of<'flap
 
 function split({ hosts, network }: World, { groups }: Of<'split'>): boolean {
   // A node in no group is isolated.
-  const groupOf = ({ id }: SimHost): number => {
+  const groupOf = ({ id }: TestHost): number => {
     const index = groups.findIndex((group) => group.includes(id));
     return index < 0 ? -id : index;
   };
@@ -239,7 +242,7 @@ function notifyNetwork(network: World['network'], changed: boolean): boolean {
   return changed;
 }
 
-function giveKey(host: SimHost, { file }: Of<'key'>): boolean {
+function giveKey(host: TestHost, { file }: Of<'key'>): boolean {
   const before = host.keyFile;
   host.keyFile = file;
   return before !== file;
@@ -257,7 +260,7 @@ function breakSessions({ connections }: ActionParts, { node }: Of<'break-session
 }
 
 function corrupt({ world, directives }: ActionParts, node: number): boolean {
-  const done = world.host(node).disk.corrupt(LEDGER, world.dice);
+  const done = corruptFile(world.host(node).disk, LEDGER, world.dice);
   if (done) directives.ledgerLost();
   return done;
 }

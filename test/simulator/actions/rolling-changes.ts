@@ -2,8 +2,8 @@
 import type { StepResult } from '#src/api/types/rolling.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { configText } from '#src/sim/daemon-run.ts';
-import { sharedKeyFile } from '#src/sim/key-files.ts';
 import type { SimulatedNode } from '#src/sim/node.ts';
+import { sharedKeyFile } from '#test/simulator/key-files.ts';
 import type { World } from '#test/simulator/world-type.ts';
 import { asks } from './operators.ts';
 

@@ -2,7 +2,7 @@
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { commandLine } from '#src/conditions/step.ts';
-import { Violation } from '#src/sim/invariants.ts';
+import { Violation } from '#test/simulator/rules/invariants.ts';
 import { NODES } from './config.ts';
 import type { Pair } from './pair.ts';
 import type { Trial } from './trial.ts';

@@ -1,7 +1,7 @@
 /** The single faults of the reference pair, and what a client may see after each. */
 import type { Millis } from '#src/base/ports.ts';
-import type { DiskSpeed } from '#src/sim/data-disks.ts';
 import type { Action } from '#test/simulator/actions/action.ts';
+import type { DiskSpeed } from '#test/simulator/data-disks.ts';
 import { CABLE } from './config.ts';
 import type { Pair } from './pair.ts';
 import { PORTS, type Port } from './switch.ts';

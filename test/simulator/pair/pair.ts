@@ -1,7 +1,7 @@
 /** The reference pair: two hosts on one switch, with a direct cable for DRBD, guests on both hosts, and a client. */
 import type { Millis } from '#src/base/ports.ts';
-import { Violation } from '#src/sim/invariants.ts';
 import type { MorePrograms } from '#src/sim/world.ts';
+import { Violation } from '#test/simulator/rules/invariants.ts';
 import { readSimulationConfig } from '#test/simulator/scenario/config.ts';
 import { createWorldFrom } from '#test/simulator/world.ts';
 import type { World } from '#test/simulator/world-type.ts';

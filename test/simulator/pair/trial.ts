@@ -5,7 +5,7 @@
  */
 import type { Millis } from '#src/base/ports.ts';
 import { times } from '#src/conditions/format.ts';
-import { Violation } from '#src/sim/invariants.ts';
+import { Violation } from '#test/simulator/rules/invariants.ts';
 import { type Outcome, outcomeOf } from '#test/simulator/scenario/run.ts';
 import type { Observed } from './client.ts';
 import type { Wiring } from './config.ts';

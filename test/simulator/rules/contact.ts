@@ -5,8 +5,8 @@
 import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { LEDGER } from '#src/sim/daemon-run.ts';
-import type { SimHost } from '#src/sim/host.ts';
 import { HOST_MTU, type Network } from '#src/sim/network.ts';
+import type { TestHost } from '#test/simulator/host.ts';
 
 export interface Contact extends ContactHistory {
   /** Records that a daemon sends a datagram. Call the result whenever the datagram reaches the peer's socket. */
@@ -35,7 +35,7 @@ export interface ContactHistory {
 
 export interface ContactDeps {
   readonly config: ClusterConfig;
-  readonly hosts: () => readonly SimHost[];
+  readonly hosts: () => readonly TestHost[];
   readonly network: Network;
   readonly now: () => Millis;
 }

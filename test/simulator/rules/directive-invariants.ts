@@ -9,7 +9,7 @@ import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { SimHost } from '#src/sim/host.ts';
-import type { ReportViolation } from '#src/sim/invariants.ts';
+import type { ReportViolation } from '#test/simulator/rules/invariants.ts';
 import { compareEpochs } from './epochs.ts';
 import { readLedger } from './ledger-file.ts';
 

@@ -1,6 +1,6 @@
 /** Checks the second half of S1: two resources with the same `disk` attribute are never active together. */
 import { parseJson } from '#src/base/json.ts';
-import type { ReportViolation } from '#src/sim/invariants.ts';
+import type { ReportViolation } from '#test/simulator/rules/invariants.ts';
 
 export interface DiskInvariants {
   /** See ServiceWitness.resourceChanged. */

@@ -7,7 +7,7 @@ import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { SimHost } from '#src/sim/host.ts';
 import type { Network } from '#src/sim/network.ts';
-import { answersPing } from '#src/sim/ping-target.ts';
+import { answersPing } from '#test/simulator/ping-target.ts';
 import type { Contact } from './contact.ts';
 
 export interface EarlyFences {

@@ -2,8 +2,8 @@
 import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { SimHost } from '#src/sim/host.ts';
-import type { Invariants } from '#src/sim/invariants.ts';
 import type { ServiceWorld } from '#src/sim/services.ts';
+import type { Invariants } from '#test/simulator/rules/invariants.ts';
 import type { Contact } from './contact.ts';
 import type { Exempt } from './counts.ts';
 

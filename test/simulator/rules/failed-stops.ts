@@ -2,7 +2,7 @@
 import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { DrbdWorld } from '#src/sim/drbd.ts';
-import type { Invariants } from '#src/sim/invariants.ts';
+import type { Invariants } from '#test/simulator/rules/invariants.ts';
 
 export interface FailedStops {
   failed(service: string, node: number): void;

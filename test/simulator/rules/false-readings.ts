@@ -6,9 +6,9 @@ import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Timeline } from '#src/sim/clock.ts';
 import type { SimHost } from '#src/sim/host.ts';
-import type { Invariants } from '#src/sim/invariants.ts';
 import type { Network, Place } from '#src/sim/network.ts';
-import { answersPing } from '#src/sim/ping-target.ts';
+import { answersPing } from '#test/simulator/ping-target.ts';
+import type { Invariants } from '#test/simulator/rules/invariants.ts';
 
 export interface FalseReadings {
   /** The node's device may report a false "off" from now on. */

@@ -13,7 +13,7 @@ import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import type { SimHost } from '#src/sim/host.ts';
-import type { ReportViolation } from '#src/sim/invariants.ts';
+import type { ReportViolation } from '#test/simulator/rules/invariants.ts';
 import type { ContactHistory } from './contact.ts';
 import type { Exempt, Exemption } from './counts.ts';
 import type { FailedStops } from './failed-stops.ts';

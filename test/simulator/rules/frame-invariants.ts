@@ -6,10 +6,10 @@
 import type { Epoch, Member } from '#src/membership/types.ts';
 import { LEDGER } from '#src/sim/daemon-run.ts';
 import type { SimHost } from '#src/sim/host.ts';
-import type { ReportViolation } from '#src/sim/invariants.ts';
 import { readEpoch } from '#src/wire/epochs.ts';
 import { decodeFrame, type Frame } from '#src/wire/frames.ts';
 import { picket } from '#src/wire/messages.ts';
+import type { ReportViolation } from '#test/simulator/rules/invariants.ts';
 import { compareEpochs, showEpoch } from './epochs.ts';
 import { readLedgerHead } from './ledger-file.ts';
 

@@ -4,8 +4,8 @@
  */
 import type { Millis } from '#src/base/ports.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
-import type { SimHost } from '#src/sim/host.ts';
-import type { ReportViolation } from '#src/sim/invariants.ts';
+import type { TestHost } from '#test/simulator/host.ts';
+import type { ReportViolation } from '#test/simulator/rules/invariants.ts';
 import type { World } from '../world-type.ts';
 import type { Exemption } from './counts.ts';
 import { canStore, isManaged, works } from './pair-history.ts';
@@ -62,7 +62,7 @@ export function createHarmJudge({ world, isPair, requests, report, ...deps }: Ha
   const held = (fact: Fact, node: number, within: Millis): boolean =>
     world.now - (facts.get(node)?.get(fact) ?? -Infinity) <= within;
 
-  function hears(node: number, peer: SimHost): boolean {
+  function hears(node: number, peer: TestHost): boolean {
     const isLinked = config.heartbeat.links.some(
       (_, link) => network.passes(node, peer.id, link) && network.passes(peer.id, node, link),
     );
@@ -72,7 +72,7 @@ export function createHarmJudge({ world, isPair, requests, report, ...deps }: Ha
   }
 
   /** Whether the host and the daemons, keepers and witness that it hears are a majority. */
-  function hasMajority(self: SimHost): boolean {
+  function hasMajority(self: TestHost): boolean {
     if (!isPair && !(network.isReliable && self.hasClusterKey)) return false;
     const sum = (nodes: typeof voters): number => nodes.reduce((all, { votes }) => all + votes, 0);
     const heard = sum(voters.filter(({ id }) => id === self.id || hears(self.id, host(id))));
@@ -81,7 +81,7 @@ export function createHarmJudge({ world, isPair, requests, report, ...deps }: Ha
 
   /** Whether the guest is down, suspended or without its network, and a host other than `node` could run it. */
   function waitsFor(node: number, { service, device, workedAt }: Guest): boolean {
-    const canRun = (peer: SimHost): boolean => {
+    const canRun = (peer: TestHost): boolean => {
       if (peer.id === node || !works(peer) || !mayRunOn(service, config, peer.id)) return false;
       if (!isPair) return true;
       if (requests.isInStandby(peer.id) && !where(service.id).includes(peer.id)) return false;
@@ -93,7 +93,7 @@ export function createHarmJudge({ world, isPair, requests, report, ...deps }: Ha
     return isDown && hosts.some(canRun);
   }
 
-  function hasFaultyDisk(self: SimHost): boolean {
+  function hasFaultyDisk(self: TestHost): boolean {
     const isDead = drbd.devices.some(({ sides }) => sides[self.id - 1]?.disk === 'Inconsistent');
     return isDead || !canStore(self) || drbd.disks.speed(self.id) !== 'ok';
   }

@@ -6,7 +6,7 @@ import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { SimHost } from '#src/sim/host.ts';
-import type { ReportViolation } from '#src/sim/invariants.ts';
+import type { ReportViolation } from '#test/simulator/rules/invariants.ts';
 
 export interface PeerInvariants {
   /** The daemon of that node reported an event. */

@@ -1,6 +1,6 @@
 /** Checks the stop order: a service must not stop on a node while one of its hard dependents is active there. */
 import type { ServiceConfig } from '#src/config/model.ts';
-import type { Invariants } from '#src/sim/invariants.ts';
+import type { Invariants } from '#test/simulator/rules/invariants.ts';
 
 export interface RelationInvariants {
   /** Called when the service's last resource on that node has been stopped. */

@@ -6,8 +6,8 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { isCritical } from '#src/conditions/full-catalog.ts';
-import type { ReportViolation } from '#src/sim/invariants.ts';
 import { check, checkLine } from '#src/views/status/check.ts';
+import type { ReportViolation } from '#test/simulator/rules/invariants.ts';
 import type { World } from '../world-type.ts';
 
 export const STATUS_EVERY_MS: Millis = 20_000;

@@ -10,7 +10,7 @@ import { commonApartGroup } from '#src/config/services/keep-apart.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import { FAILURE_TIMEOUT } from '#src/resources/rules/failed-starts.ts';
 import type { SimHost } from '#src/sim/host.ts';
-import type { Invariants } from '#src/sim/invariants.ts';
+import type { Invariants } from '#test/simulator/rules/invariants.ts';
 import type { ContactHistory } from './contact.ts';
 import type { Exempt } from './counts.ts';
 import type { Requests } from './requests.ts';

@@ -11,7 +11,7 @@ import type { LedgerRecord, Member, NodeStanding, View } from '#src/membership/t
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { LEDGER } from '#src/sim/daemon-run.ts';
 import type { SimHost } from '#src/sim/host.ts';
-import type { ReportViolation } from '#src/sim/invariants.ts';
+import type { ReportViolation } from '#test/simulator/rules/invariants.ts';
 import { compareEpochs, showEpoch } from './epochs.ts';
 import { readLedger } from './ledger-file.ts';
 

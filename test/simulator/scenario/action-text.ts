@@ -2,9 +2,10 @@
 
 import type { DiskMode } from '#src/sim/disk.ts';
 import type { Manner } from '#src/sim/guests.ts';
-import { ERRNOS, type InterfaceMode } from '#src/sim/interfaces.ts';
-import type { KeyFile } from '#src/sim/key-files.ts';
+import type { InterfaceMode } from '#src/sim/interfaces.ts';
 import type { Action, DeviceMode } from '#test/simulator/actions/action.ts';
+import { ERRNOS } from '#test/simulator/errnos.ts';
+import type { KeyFile } from '#test/simulator/key-files.ts';
 import {
   choice,
   count,

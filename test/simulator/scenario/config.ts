@@ -2,7 +2,7 @@
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { formatProblems } from '#src/config/reading/report.ts';
-import { simulatedAgents } from '#src/sim/daemon-run.ts';
+import { simulatedAgents } from '#test/simulator/daemon.ts';
 import { withPlainSettings } from './plain-settings.ts';
 
 const REGISTRY = simulatedAgents();

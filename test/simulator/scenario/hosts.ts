@@ -3,11 +3,13 @@
  * reduced path MTU, and nodes that return with a different key. A separate random generator leaves the seed's other
  * actions unchanged.
  */
+
 import type { Millis } from '#src/base/ports.ts';
-import { ERRNOS, type SocketCall } from '#src/sim/interfaces.ts';
+import type { SocketCall } from '#src/sim/interfaces.ts';
 import { WHOLE_MTU } from '#src/sim/network.ts';
 import { createDice, type Dice } from '#src/sim/random.ts';
 import type { Action, Planned } from '#test/simulator/actions/action.ts';
+import { ERRNOS } from '#test/simulator/errnos.ts';
 import type { RandomCluster } from './cluster.ts';
 import { type Invent, type Later, later, now, soon } from './faults.ts';
 import { hasFeature } from './features.ts';

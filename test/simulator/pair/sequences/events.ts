@@ -1,9 +1,9 @@
 /** The faults and operations of which a sequence consists. Any of them can occur in any state. */
 import type { Millis } from '#src/base/ports.ts';
-import type { DiskSpeed } from '#src/sim/data-disks.ts';
 import type { DiskMode } from '#src/sim/disk.ts';
 import type { WorkingResets } from '#src/sim/watchdog.ts';
 import type { Action } from '#test/simulator/actions/action.ts';
+import type { DiskSpeed } from '#test/simulator/data-disks.ts';
 import { isManaged } from '#test/simulator/rules/pair-history.ts';
 import { pullCords, repairDataDisk, setCable, setDataDisk } from '../faults.ts';
 import type { Pair } from '../pair.ts';

@@ -6,8 +6,8 @@
 import type { Millis } from '#src/base/ports.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
-import { Violation } from '#src/sim/invariants.ts';
 import { createDice } from '#src/sim/random.ts';
+import { Violation } from '#test/simulator/rules/invariants.ts';
 import { isManaged, works } from '#test/simulator/rules/pair-history.ts';
 import { type Outcome, outcomeOf } from '#test/simulator/scenario/run.ts';
 import type { Client } from '../client.ts';

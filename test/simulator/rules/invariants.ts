@@ -1,11 +1,11 @@
 /**
  * Checks S1, S2 and S7, the safety rules for services, against the real state of the simulated world: where each
  * service runs, and where it has not been proven stopped. The daemons' own state is ignored.
- *
- * Every simulation needs this record of where services run, but only the tests call `check`. The other rules are checked
- * in drbd.ts (S5, S6) and in test/simulator/rules.
+ * The other rules are checked in src/sim/drbd.ts (S5, S6) and in this directory.
  */
+
 import type { Millis } from '#src/base/ports.ts';
+import type { Activity } from '#src/sim/activity.ts';
 
 /** A violation of a safety or liveness rule. */
 export class Violation extends Error {
@@ -32,36 +32,20 @@ export class Violation extends Error {
 /** Reports a violation. The run ends after the current step. */
 export type ReportViolation = (rule: string, description: string) => void;
 
-export interface Invariants {
-  /** An agent has begun to start the service, which may now be running on the node until proven otherwise. */
-  startBegan(service: string, node: number, resource?: string): void;
-  active(service: string, node: number, is: boolean, resource?: string): void;
+export interface Invariants extends Required<Activity> {
   /**
    * An operator started the resource without Picket, which is not a violation. While that copy is active, however, it
    * is a violation for Picket to start any resource of the service on that node.
    */
   startedManually(service: string, node: number, resource: string): void;
-  /** A migration has begun, so the service may now also be running on the target. */
-  comes(service: string, from: number, to: number, resource?: string): void;
-  /** The service is proven stopped on the node by a successful stop or a probe. */
-  proven(service: string, node: number, resource?: string): void;
-  /** The last stop of the service on that node failed. */
-  stopFailed(service: string, node: number): void;
   /** The node is proven to run nothing: its power reads off, or an operator confirmed that. */
   nodeProven(node: number): void;
   /** Suspends S1 and S2 for the node, after an undetectable false "off", until it is really off or back in contact. */
   excuse(node: number): void;
   /** Ends the exemption. From now on, only a paused guest on the node may have a second copy. */
   endExcuse(node: number): void;
-  /** Pauses or resumes an active guest. Returns false if nothing has changed. */
-  setPaused(service: string, node: number, is: boolean, resource?: string): boolean;
-  readonly excused: ReadonlySet<number>;
   /** The node is really off. */
   off(node: number): void;
-  /** The nodes on which any resource of the service is currently active. */
-  where(service: string): readonly number[];
-  isActive(service: string, node: number, resource?: string): boolean;
-  readonly report: ReportViolation;
   /** Throws Violation if a rule has been violated. */
   check(): void;
 }

@@ -1,13 +1,11 @@
 /** The systemd units of simulated hosts. Each service has one, which the real check finds missing if a fault removes it. */
+
 import type { Commands } from '#src/base/ports.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import { WHOLE_FILE } from '#src/preflight/places.ts';
 import { checkRequirements } from '#src/preflight/service-fitness.ts';
 import type { ReportingHost } from '#src/reporting/part.ts';
-
-export function unitOf(service: string): string {
-  return `${service.slice(service.indexOf(':') + 1)}.service`;
-}
+import { unitOf } from '#src/sim/services.ts';
 
 /** The simulated systemctl takes no time, so that the periodic check does not shift the random numbers of a scenario. */
 export function simulatedRequirements(

@@ -2,11 +2,11 @@
  * Simulates ping. All ping targets in cluster.xml behave as a single router. Nodes respond to ping over the cluster's
  * links.
  */
-import type { SimHost } from './host.ts';
-import type { Network } from './network.ts';
-import type { Program } from './processes.ts';
-import type { Dice } from './random.ts';
-import { createReach, type Reach } from './reach.ts';
+import type { SimHost } from '#src/sim/host.ts';
+import type { Network } from '#src/sim/network.ts';
+import type { Program } from '#src/sim/processes.ts';
+import type { Dice } from '#src/sim/random.ts';
+import { createReach, type Reach } from '#src/sim/reach.ts';
 
 export const PING_PROGRAM = 'ping';
 

@@ -10,11 +10,11 @@ import {
   type LockspaceEvent,
   type Millis,
 } from '#src/base/ports.ts';
-import type { Timeline } from './clock.ts';
-import type { ReportViolation } from './invariants.ts';
-import type { Life } from './life.ts';
-import type { Program, Run } from './processes.ts';
-import type { Dice } from './random.ts';
+import type { Timeline } from '#src/sim/clock.ts';
+import type { Life } from '#src/sim/life.ts';
+import type { Program, Run } from '#src/sim/processes.ts';
+import type { Dice } from '#src/sim/random.ts';
+import type { ReportViolation } from '#test/simulator/rules/invariants.ts';
 
 export const MOUNT_PROGRAM = 'sim_mount';
 
