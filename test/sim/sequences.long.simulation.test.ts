@@ -139,6 +139,7 @@ const SITUATIONS: readonly (readonly [string, readonly string[]])[] = [
     [],
   ],
   ['third-host 127001361 leave:2 +21.4 daemon:1/84.4', []],
+  ['third-host 129100001 +37.2 disk-read-only:3 +14 witness/80.8', []],
   ['recommended 125001935 load data-hangs:2 +8.6 data-disk:2', []],
   [
     'recommended 1 no-resets bmc:2 lan:2/25 cable +11.5 daemon:1 +0.5 daemon-crash:2',

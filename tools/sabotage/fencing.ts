@@ -401,7 +401,7 @@ export const FENCING: readonly Sabotage[] = [
       },
     ],
     seeds: 0,
-    scenario: 'left-node-and-a-reboot-with-a-witness',
+    scenario: 'blackout-and-a-slow-boot',
   },
   {
     name: 'old-boot-trusted',

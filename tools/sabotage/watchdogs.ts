@@ -130,7 +130,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
       { file: 'cluster/quorum/watch.ts', find: '!deps.isTakingOver() && !isBetweenViews', replace: '!isBetweenViews' },
     ],
     seeds: 0,
-    scenario: 'lease-peer-dies-during-a-daemon-restart',
+    scenario: 'peer-dies-during-a-daemon-restart-without-a-lease',
   },
   {
     name: 'secondary-outlasts-its-fence',

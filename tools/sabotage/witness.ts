@@ -17,6 +17,14 @@ export const WITNESS: readonly Sabotage[] = [
     scenario: 'sole-survivor-is-not-timed-out',
   },
   {
+    name: 'times-out-a-follower',
+    what: 'A voter relies on a timeout for a node without a vote that has missed the end of the independence.',
+    rules: ['S1', 'S2'],
+    patches: [{ file: 'cluster/ledger/witness-role.ts', find: 'mayBeFollowed !== true ||', replace: 'true ||' }],
+    seeds: 0,
+    scenario: 'third-node-misses-the-end-of-independence',
+  },
+  {
     name: 'departure-frees-disk',
     what: 'DRBD resumes without a peer that has left, before that peer has taken its copy down or must have been reset.',
     rules: ['S6'],

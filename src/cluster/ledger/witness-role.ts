@@ -14,7 +14,7 @@
  * Independence ends with the boot, so a node that has been powered off needs its peer or the witness's vote again.
  *
  * A further node without a vote does not become independent, but an independent node's acknowledgment feeds its watchdog.
- * `lastVote` is therefore not restored while such a node is unaccounted for, because it may have missed the withdrawal.
+ * If it may have missed the withdrawal, `lastVote` applies only to the voters, which count their votes by their own ledgers.
  *
  * In any other cluster, only a waiver makes nodes independent. No timeout proves anything while `survivors` is set.
  */
@@ -52,6 +52,8 @@ export interface WitnessRole {
   readonly nextVote?: Epoch;
   /** The boots in which a node has established `lastVote`. */
   readonly confirmedIn?: readonly string[];
+  /** A node without a vote may still treat a voter as independent, so `lastVote` proves nothing about such a node. */
+  readonly mayBeFollowed?: true;
 }
 
 /**
@@ -69,6 +71,7 @@ export const ROLE_RECORD = kindOfFields<WitnessRole, Exclude<keyof WitnessRole, 
     lastVote: is.optional(is.epoch),
     nextVote: is.optional(is.epoch),
     confirmedIn: is.optional(is.list(is.text)),
+    mayBeFollowed: is.optionalFlag,
   },
   details: { unplugged: is.optional(is.number) },
   defaults: {},
@@ -132,8 +135,12 @@ export function votesWithout(config: ClusterConfig, ledger: Ledger, lost: NodeId
 
 /** Whether the ledger leaves open that a lost node is independent, so that a timeout proves nothing. */
 export function mayBeIndependent(ledger: Ledger, node: NodeId): boolean {
-  const { optional, lastVote } = witnessRole(ledger);
-  return optional === true && lastVote === undefined && possibleSupporters(ledger, node).length > 0;
+  const role = witnessRole(ledger);
+  return role.optional === true && !hasVoteFor(role, node) && possibleSupporters(ledger, node).length > 0;
+}
+
+function hasVoteFor({ lastVote, mayBeFollowed, pair }: WitnessRole, node: NodeId): boolean {
+  return lastVote !== undefined && (mayBeFollowed !== true || pair?.includes(node) === true);
 }
 
 /** The absent nodes whose independence would keep the node's watchdog fed. */
@@ -147,7 +154,7 @@ function possibleSupporters(ledger: Ledger, node: NodeId): readonly NodeId[] {
 export function dependsOnWitness(ledger: Ledger, node: NodeId, former: readonly FormerHolder[]): boolean {
   const role = witnessRole(ledger);
   const needsVote = (id: NodeId): boolean =>
-    former.some((one) => one.node === id && isCommonVote(role, one.epoch));
+    hasVoteFor(role, node) && former.some((one) => one.node === id && isCommonVote(role, one.epoch));
   return role.optional !== true || possibleSupporters(ledger, node).every(needsVote);
 }
 

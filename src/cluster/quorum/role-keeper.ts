@@ -58,8 +58,9 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
   const pair = config().nodes.length > 2 && { pair: pairIds };
   // The previous release lets only a cluster of two nodes become independent.
   const isOptional = config().quorum.witness?.optional === true && (!pair || deps.isUpgraded());
-  /** Whether an absent node without a vote may have stored that the peer is independent. */
-  let mayHaveGranted = witnessRole(agreement.ledger).lastVote === undefined;
+  const { lastVote, mayBeFollowed } = witnessRole(agreement.ledger);
+  /** Whether an absent node without a vote may have stored that a voter is independent. */
+  let mayHaveGranted = lastVote === undefined || mayBeFollowed === true;
   /** Since when both nodes have stored the neutral record, in monotonic ms. */
   let neutralSince: Millis | undefined;
   let votedAt = clock.now();
@@ -98,7 +99,7 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
     if (!watch.hasOwnVote())
       return clock.now() - votedAt > config().heartbeat.deadtime ? 'unusable' : 'unknown';
     votedAt = clock.now();
-    return hasNoWitness(seen) || (isOptional && mayHaveGranted && isThirdMissing()) ? 'unknown' : 'voted';
+    return hasNoWitness(seen) ? 'unknown' : 'voted';
   }
 
   async function together({ id }: NodeConfig): Promise<void> {
@@ -115,6 +116,7 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
         isWaivable: deps.allowsWaiver?.() ?? isWaivable(agreement.ledger),
         witness: witnessState(seen),
         remaining,
+        mayBeFollowed: mayHaveGranted && isThirdMissing(),
       }),
     );
     if (wanted.independent !== undefined) mayHaveGranted = true;

@@ -14,6 +14,8 @@ export interface TogetherFacts {
   readonly witness: 'voted' | 'unusable' | 'unknown';
   /** The boot of the node that remains, if its peer is about to leave. */
   readonly remaining?: string | undefined;
+  /** See WitnessRole. */
+  readonly mayBeFollowed?: boolean;
 }
 
 export interface AloneFacts {
@@ -47,6 +49,8 @@ export function neutralRole({ agreed, waivable }: WitnessRole, next: WitnessRole
 /** Whether the next record differs only in the vote of this view, which the current one already accepts. */
 export function isRenewal(current: WitnessRole, next: WitnessRole, epoch: Epoch): boolean {
   if (!sameEpoch(current.nextVote, epoch) || !isCommonVote(current, epoch) || next.independent) return false;
+  // A timeout for a node that has just stored the withdrawal must count from a later heartbeat.
+  if (next.lastVote !== undefined && next.mayBeFollowed !== current.mayBeFollowed) return false;
   return sameJson(neutralRole(current, current), neutralRole(next, next)) && next.optional === true;
 }
 
@@ -58,13 +62,15 @@ export function roleTogether({
   isWaivable,
   witness,
   remaining,
+  mayBeFollowed,
 }: TogetherFacts): WitnessRole {
   const role: WitnessRole = isOptional
     ? { optional: true, agreed: true, ...(isWaivable && { waivable: true }) }
     : {};
   if (isOptional && witness === 'unusable') return { ...role, independent: boots };
   if (isOptional && remaining !== undefined) return { ...role, independent: [remaining] };
-  return witness === 'voted' ? { ...role, lastVote: epoch, confirmedIn: boots } : role;
+  if (witness !== 'voted') return role;
+  return { ...role, lastVote: epoch, confirmedIn: boots, ...(isOptional && mayBeFollowed && { mayBeFollowed }) };
 }
 
 /** For a view of one node that has the witness's vote. */
@@ -84,15 +90,17 @@ export function roleAlone(
     ...(independent.length > 0 && { independent }),
   };
   if (peerVote === undefined) return role;
-  if (isCommonVote(current, peerVote) && !mayBeOutlived) {
-    const isUnchanged = mayBeOutlived === undefined || confirmedIn.includes(boot);
-    const boots = isUnchanged ? confirmedIn : [...confirmedIn, boot].slice(-BOOTS_KEPT);
-    return { ...role, lastVote: peerVote, confirmedIn: boots };
-  }
   // The peer may have run on its own, and only the end of its independence makes it need the witness again.
   const needsWitness =
     peer.standing === 'left'
       ? !kept.includes(peer.boot ?? '')
       : peer.standing === 'fenced' && !peer.survivesFence;
-  return needsWitness && !mayBeFollowed ? { ...role, lastVote: peerVote, confirmedIn: [boot] } : role;
+  const hasEnded = needsWitness && !mayBeFollowed;
+  if (isCommonVote(current, peerVote) && !mayBeOutlived) {
+    const isUnchanged = mayBeOutlived === undefined || confirmedIn.includes(boot);
+    const boots = isUnchanged ? confirmedIn : [...confirmedIn, boot].slice(-BOOTS_KEPT);
+    const followed = current.mayBeFollowed && !hasEnded && { mayBeFollowed: current.mayBeFollowed };
+    return { ...role, lastVote: peerVote, confirmedIn: boots, ...followed };
+  }
+  return hasEnded ? { ...role, lastVote: peerVote, confirmedIn: [boot] } : role;
 }

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import type { WitnessRole } from '#src/cluster/ledger/witness-role.ts';
 import {
   type AloneFacts,
+  isRenewal,
   neutralRole,
   roleAlone,
   roleTogether,
@@ -30,6 +31,7 @@ test.each<[string, Partial<TogetherFacts>, WitnessRole]>([
   ['support for waivers', { isWaivable: true }, { ...WAIVABLE, ...VOTED }],
   ['no reply from the witness yet', { witness: 'unknown' }, AGREED],
   ['an unusable witness', { witness: 'unusable' }, { ...AGREED, independent: ['own', 'peer'] }],
+  ['an absent third node', { mayBeFollowed: true }, { ...AGREED, ...VOTED, mayBeFollowed: true }],
   ['a departure', { remaining: 'own' }, { ...AGREED, independent: ['own'] }],
   ['an unusable witness that is required', { isOptional: false, witness: 'unusable' }, {}],
   ['a departure and a required witness', { isOptional: false, remaining: 'own' }, VOTED],
@@ -94,4 +96,21 @@ test.each<[string, Facts, string, boolean]>([
   const independent = [boot];
   const role = alone({ ...VOTED, independent }, { peerVote: epoch(6), ...facts });
   expect(role).toEqual({ independent, ...(isTrusted && { lastVote: epoch(6), confirmedIn: ['own'] }) });
+});
+
+const FOLLOWED: WitnessRole = { ...AGREED, ...VOTED, mayBeFollowed: true };
+
+test.each<[Facts, true | undefined]>([
+  [{}, true],
+  [{ standing: 'fenced', mayBeFollowed: true }, true],
+  [{ standing: 'fenced' }, undefined],
+])('whether a single node with %j keeps its doubt about a third node', (facts, expected) => {
+  const { lastVote, mayBeFollowed } = alone(FOLLOWED, { peerVote: epoch(5), ...facts });
+  expect([lastVote, mayBeFollowed]).toEqual([epoch(5), expected]);
+});
+
+test('the doubt about a third node ends only through the neutral record', () => {
+  const current = { ...FOLLOWED, nextVote: epoch(6) };
+  const next = [FOLLOWED, { ...AGREED, ...VOTED }, AGREED];
+  expect(next.map((role) => isRenewal(current, role, epoch(6)))).toEqual([true, false, true]);
 });

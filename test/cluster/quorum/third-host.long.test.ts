@@ -189,6 +189,25 @@ describe('a pair with a witness and a third host', () => {
     expect(statusOf(world, 1).nodes.map(({ standing }) => standing)).toEqual(['member', 'lost', 'lost']);
   });
 
+  test.each(['before', 'during'])(
+    'fences a voter by timeout if the disk of the third host failed %s an outage of the witness',
+    async (when) => {
+      const world = await started(initial(3, { drbd: true }));
+      const faults = [
+        { kind: 'disk', node: 3, mode: 'read-only' },
+        { kind: 'witness', up: false },
+      ] as const;
+      for (const fault of when === 'before' ? faults : faults.toReversed()) {
+        world.apply(fault);
+        await world.run(20_000);
+      }
+      world.apply({ kind: 'witness', up: true });
+      await world.run(20_000);
+      pullCords(world, 2);
+      await untilOn(world, 1);
+    },
+  );
+
   /** The BMCs keep their power, and only node 2 boots again. */
   async function afterFailuresOf(...nodes: readonly number[]): Promise<World> {
     const world = await started(THREE);
