@@ -11,6 +11,7 @@ import type { Publisher } from './publisher.ts';
 
 export interface NodeContext {
   readonly self: NodeId;
+  /** The boot ID of this host. */
   readonly boot: string;
   readonly ports: NodeDeps['ports'] & { readonly log: Log };
   readonly clock: Clock;

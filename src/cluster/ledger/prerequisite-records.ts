@@ -63,6 +63,15 @@ export function unreadyBy(
   return record.services[service] ?? {};
 }
 
+/** A coordinator with the previous release drops `others`, so a record with that field would be sent again forever. */
+export function storableServices(
+  services: PrerequisiteRecord['services'],
+  isUpgraded: () => boolean,
+): PrerequisiteRecord['services'] {
+  if (!Object.values(services).some(({ others }) => others?.[0]) || isUpgraded()) return services;
+  return Object.fromEntries(Object.entries(services).map(([id, { others: _, ...first }]) => [id, first]));
+}
+
 /** Omits a fault of the copy that only a newer version knows. */
 function inOrder(unready: Unready): Unready {
   const reasons = FIELDS.flatMap((field) => (unready[field] === undefined ? [] : [[field, unready[field]]]));

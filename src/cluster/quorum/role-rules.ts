@@ -70,7 +70,12 @@ export function roleTogether({
   if (isOptional && witness === 'unusable') return { ...role, independent: boots };
   if (isOptional && remaining !== undefined) return { ...role, independent: [remaining] };
   if (witness !== 'voted') return role;
-  return { ...role, lastVote: epoch, confirmedIn: boots, ...(isOptional && mayBeFollowed && { mayBeFollowed }) };
+  return {
+    ...role,
+    lastVote: epoch,
+    confirmedIn: boots,
+    ...(isOptional && mayBeFollowed && { mayBeFollowed }),
+  };
 }
 
 /** For a view of one node that has the witness's vote. */

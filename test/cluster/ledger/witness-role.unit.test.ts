@@ -120,5 +120,8 @@ test.each([
 ])('whether the last vote binds node %i if a third node may have missed the withdrawal', (node, isBound) => {
   const stored = ledger({ ...VOTED, pair: [1, 2], mayBeFollowed: true }, 'lost');
   const former = [1, 2].map((id) => ({ node: id, epoch: epoch(5) }));
-  expect([dependsOnWitness(stored, node, former), mayBeIndependent(stored, node)]).toEqual([isBound, !isBound]);
+  expect([dependsOnWitness(stored, node, former), mayBeIndependent(stored, node)]).toEqual([
+    isBound,
+    !isBound,
+  ]);
 });
