@@ -295,8 +295,8 @@ describe('every file of src', () => {
       'resources/',
       'views/',
     ];
-    // The first file explains libvirt's errors. The second folds stored events, which have their details only as text.
-    const exempt = ['preflight/guests/trial-errors.ts', 'views/history.ts'];
+    // This file explains libvirt's errors.
+    const exempt = ['preflight/guests/trial-errors.ts'];
     const found = broken(({ path, text }) =>
       isBelow(path, daemon) && !isBelow(path, exempt) ? (withoutComments(text).match(matching) ?? []) : [],
     );
@@ -315,8 +315,6 @@ describe('every file of src', () => {
       'src/preflight/guests/connection.ts: why.includes(',
       // The identity of a disk has a frozen format.
       "src/preflight/guests/disk-check.ts: !== 'read only'",
-      // An alert can be sent by another node, so it names the node that a wait calls "this node".
-      'src/reporting/alerts/problems.ts: statement.includes(',
       // The errors of libvirt and of the XML parser.
       'src/reporting/guests/edit-rules.ts: message.matchAll(',
       'src/reporting/guests/edit-rules.ts: message.replace(',

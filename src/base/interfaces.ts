@@ -1,5 +1,6 @@
 /** Reads a host's network interfaces and their addresses from `ip -json -details address`. See ip-address(8). */
 import { canonicalIp } from './address.ts';
+import { findInterface } from './carrier.ts';
 import { parseJson } from './json.ts';
 import {
   type Command,
@@ -14,25 +15,31 @@ export const LIST_ADDRESSES = ['-json', '-details', 'address', 'show'] as const;
 interface LinkInfo {
   readonly info_kind?: unknown;
   readonly info_data?: { readonly link?: unknown; readonly vlan_filtering?: unknown } | null;
+  readonly info_slave_data?: { readonly mii_status?: unknown } | null;
 }
 
 /** For other kinds, `link` may be the other end of a pair. */
 const STACKED = /^(?:vlan|vxlan|macsec|(?:mac|ip)v(?:lan|tap))$/;
+const ENTRY = /\{"ifindex":.*?\}(?=,\{"ifindex":|\]\s*$)/gs;
 
 /** Each guest's port adds 2 KiB to the output. There is always one interface, so undefined means a failure. */
 export async function listInterfaces(
   run: (command: Pick<Command, 'file' | 'args' | 'outputLimit' | 'childless'>) => ReturnType<Commands['run']>,
   namespace?: string,
 ): Promise<Interfaces | undefined> {
-  // Some versions of iproute2 print the details of a tunnel as invalid JSON, which must not fail the stop of an address.
-  for (const list of [LIST_ADDRESSES, LIST_ADDRESSES.filter((one) => one !== '-details')]) {
-    const args = [...(namespace === undefined ? [] : ['-netns', namespace]), ...list];
+  async function list(options: readonly string[]): Promise<string> {
+    const args = [...(namespace === undefined ? [] : ['-netns', namespace]), ...options];
     const outcome = await run({ file: 'ip', args, outputLimit: 16 * OUTPUT_LIMIT, childless: true });
-    if (outcome.kind !== 'exited' || outcome.code !== 0) break;
-    const found = parseInterfaces(outcome.stdout);
-    if (found.length > 0) return found;
+    return outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout : '';
   }
-  return undefined;
+  const detailed = await list(LIST_ADDRESSES);
+  if (detailed === '') return undefined;
+  const found = parseInterfaces(detailed);
+  if (found.length > 0) return found;
+  // Some versions of iproute2 print the details of a tunnel as invalid JSON. Only that interface loses its details.
+  const intact = (detailed.match(ENTRY) ?? []).flatMap((one) => parseInterfaces(`[${one}]`));
+  const plain = parseInterfaces(await list(LIST_ADDRESSES.filter((one) => one !== '-details')));
+  return plain.length === 0 ? undefined : plain.map((one) => findInterface(intact, one.name) ?? one);
 }
 
 export function parseInterfaces(json: string): Interfaces {
@@ -40,7 +47,7 @@ export function parseInterfaces(json: string): Interfaces {
     const { ifname, flags, addr_info: addresses, address, permaddr, mtu, master, link, linkinfo } = each;
     if (typeof ifname !== 'string' || !Array.isArray(flags) || !Array.isArray(addresses)) return [];
     const macs = [address, permaddr].filter((mac) => typeof mac === 'string');
-    const { info_kind: kind, info_data: data }: LinkInfo = linkinfo ?? {};
+    const { info_kind: kind, info_data: data, info_slave_data: port }: LinkInfo = linkinfo ?? {};
     const parent = link ?? data?.link;
     return {
       name: ifname,
@@ -52,6 +59,8 @@ export function parseInterfaces(json: string): Interfaces {
       ...(typeof master === 'string' && { master }),
       ...(typeof parent === 'string' && STACKED.test(String(kind)) && { parent }),
       ...(data?.vlan_filtering === 1 && { filtersVlans: true }),
+      // The other states are UP, and GOING_DOWN and GOING_BACK during the bond's downdelay and updelay.
+      ...(port?.mii_status === 'DOWN' && { isDownInBond: true }),
     };
   });
 }

@@ -30,6 +30,8 @@ export interface Interface {
   readonly parent?: string;
   /** The bridge assigns VLANs to its ports. */
   readonly filtersVlans?: true;
+  /** The link monitor of the interface's bond reports it as down. With ARP monitoring, it may still have carrier. */
+  readonly isDownInBond?: true;
 }
 
 export interface InterfaceAddress {

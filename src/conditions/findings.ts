@@ -20,6 +20,8 @@ export interface Finding extends Fault {
   readonly symptom?: Symptom | undefined;
   /** The `cause` of the condition that this finding shows. */
   readonly raisedFor?: string | undefined;
+  /** With `guest.check-failed`, the code of the guest's fault, which may be that of a condition. */
+  readonly raisedAs?: string;
 }
 
 export type Symptom = { readonly effect?: string } & (

@@ -681,6 +681,16 @@ export const WARNINGS = {
       remedies: [repairNetwork(facts.node, facts), ...skipProbes(facts)],
     }),
   },
+  'network.unknown': {
+    area: 'guests',
+    title: ({ node }) => `Cannot list the network interfaces of ${node}`,
+    impact: () => 'a lost uplink or carrier is not detected',
+    render: ({ node }: Named<'node'>) => ({
+      remedies: [
+        advise`verify that iproute2 is installed, and that this command works on ${node}: ${run(node, 'ip', '-json', '-details', 'address')}`,
+      ],
+    }),
+  },
   'network.doubtful': {
     area: 'guests',
     title: ({ node }) => `A guest network may be down on ${node}`,

@@ -77,7 +77,7 @@ export interface PartContext
   peer(id: NodeId): PeerView | undefined;
   /** The status document, or the core's summary while the status part is stopped. */
   status(): StatusDocument;
-  /** Like `status`, for a periodic check. The measurements of the heartbeats may be a minute old. */
+  /** Like `status`, for a periodic check. The measurements of the heartbeats may be half an hour old. */
   recentStatus(): StatusDocument;
   /** As the coordinator, stores the part's own records. Resolves with false if the view has ended. */
   write(values: ReadonlyMap<string, unknown>): Promise<boolean>;

@@ -34,6 +34,8 @@ export interface Bridges {
   setFiltering(node: number, drops: boolean | 'selective'): void;
   /** Removes the uplinks from the node's bridges, or adds them again. This survives a reboot. */
   setUplinks(node: number, areAttached: boolean): void;
+  /** Makes the readings of the node's interfaces fail, or work again. */
+  setReadable(node: number, isReadable: boolean): void;
   iptablesSave(node: number): Program;
   taps(node: number, life: Life): Taps;
   /** Changes an interface of the node, or adds it. This survives a reboot. */
@@ -69,6 +71,7 @@ export function createBridges({
   const filtering = new Map<number, true | 'selective'>();
   const withoutUplinks = new Set<number>();
   const generations = new Map<number, number>();
+  const unreadable = new Set<number>();
   const overrides = new Map<number, Map<string, Partial<Interface>>>();
   const linkOf = (bridge: string): number => Number(bridge.slice('br'.length));
 
@@ -88,7 +91,8 @@ export function createBridges({
     return !withoutUplinks.has(node) && isPlugged(node, linkOf(bridge));
   }
 
-  function interfacesOf(node: number): Interfaces {
+  function interfacesOf(node: number): Interfaces | undefined {
+    if (unreadable.has(node)) return undefined;
     const all = new Map<string, Interface>();
     const put = (name: string, fields: Partial<Interface>): void =>
       void all.set(name, { ...(all.get(name) ?? { name, ...WORKING }), ...fields });
@@ -188,6 +192,10 @@ export function createBridges({
     setFiltering: (node, drops) => void (drops ? filtering.set(node, drops) : filtering.delete(node)),
     setUplinks(node, areAttached) {
       withoutUplinks[areAttached ? 'delete' : 'add'](node);
+      changed();
+    },
+    setReadable(node, isReadable) {
+      unreadable[isReadable ? 'delete' : 'add'](node);
       changed();
     },
     override(node, name, fields) {

@@ -1,12 +1,9 @@
-/** A service's history: its events, folded into one line for each thing that happened. */
+/** A service's history: its events, folded into one line for each thing that happened. An event without `parts` keeps its line. */
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { took } from '#src/base/elapsed-time.ts';
 
 /** Steps of a start or a stop, which the service's own event also reports. */
 const STEPS = /^resource\.(starting|started|stopping|stopped)$/;
-const FAILURES = /^resource\.(failed|start-failed|stop-failed)$/;
-/** This ending already states the cause of the stop. */
-const SHUTDOWN = ' after a shutdown from inside';
 const STATES =
   /^service\.(checking|starting|started|migrating|stopping|stopped|disabled|recovering|failed|error)$/;
 
@@ -18,7 +15,8 @@ export function serviceHistory(events: readonly ClusterEvent[], service: string)
   const lines = new Set<ClusterEvent>();
   let last: ClusterEvent | undefined;
   let check: ClusterEvent | undefined;
-  let failures: ClusterEvent[] = [];
+  /** The other events since the last change of the state. */
+  let others: ClusterEvent[] = [];
   let isRecovering = false;
   for (const event of events) {
     const { name, node } = event;
@@ -26,12 +24,12 @@ export function serviceHistory(events: readonly ClusterEvent[], service: string)
       lines.add({
         ...event,
         service,
-        message: `${service} was on ${node} when that node was lost: ${reason(event)}`,
+        message: `${service} was on ${node} when that node was lost${because(event)}`,
       });
     if (event.service !== service || STEPS.test(name)) continue;
     if (!STATES.test(name)) {
       lines.add(event);
-      if (FAILURES.test(name)) failures.push(event);
+      others.push(event);
       continue;
     }
     if (check !== undefined) lines.delete(check);
@@ -41,8 +39,12 @@ export function serviceHistory(events: readonly ClusterEvent[], service: string)
       lines.add(check);
       continue;
     }
-    for (const failure of failures) if (event.message.includes(reason(failure))) lines.delete(failure);
-    failures = failures.filter((failure) => lines.has(failure));
+    // The service's event repeats the failure of one resource.
+    const [failure, ...more] = others.filter(
+      (one) => one.name === `resource.${event.parts?.kind}` && one.node === node,
+    );
+    if (failure !== undefined && more.length === 0) lines.delete(failure);
+    others = [];
     if (last === undefined || !addsNothing(event, last)) {
       const whole = last && completed(last, event, isRecovering);
       if (last !== undefined && whole !== undefined) lines.delete(last);
@@ -54,48 +56,46 @@ export function serviceHistory(events: readonly ClusterEvent[], service: string)
   return [...lines];
 }
 
-/** The text after the first colon that is not part of an ID; empty if there is none. */
-function reason({ message }: ClusterEvent): string {
-  return /: (.*)/s.exec(message)?.[1] ?? '';
+function because({ parts }: ClusterEvent): string {
+  return parts?.cause ? `: ${parts.cause}` : '';
 }
 
-function isFailure({ name, service, message }: ClusterEvent): boolean {
-  return name === 'service.recovering' || message.startsWith(`${service} failed to start `);
+function isFailure({ name, parts }: ClusterEvent): boolean {
+  return name === 'service.recovering' || (name === 'service.stopping' && parts?.kind === 'start-failed');
 }
 
 /** Whether the event only reports the cleanup after a failure. */
-function addsNothing({ name, service, node, message }: ClusterEvent, last: ClusterEvent): boolean {
+function addsNothing({ name, node, parts }: ClusterEvent, last: ClusterEvent): boolean {
   if (name === 'service.recovering') return last.name === name && node === undefined;
-  return isFailure(last) && message.startsWith(`${service} stopped on `) && !message.includes('; frozen');
+  return isFailure(last) && name === 'service.stopped' && parts?.kind === 'stopped';
 }
 
 /** The line that replaces `begin` if `end` completes it; otherwise undefined. */
 function completed(begin: ClusterEvent, end: ClusterEvent, isRecovering: boolean): ClusterEvent | undefined {
+  if (begin.parts === undefined) return undefined;
   const { service, node, message } = end;
   const length = `in ${took(Math.max(0, end.at - begin.at))}`;
-  const why = reason(begin);
   switch (begin.name) {
     case 'service.starting': {
       if (node !== begin.node) return undefined;
-      if (end.name !== 'service.started')
-        return message.startsWith(`${service} failed to start `) ? end : undefined;
+      if (end.name !== 'service.started') return end.parts?.kind === 'start-failed' ? end : undefined;
       // The reason for a restart in place repeats the failure.
-      const isRestart = isRecovering && why.startsWith('failed on ');
+      const isRestart = isRecovering && begin.parts.kind === 'failed';
       const text = isRestart
         ? `restarted on ${node} ${length}`
-        : `started on ${node} ${length}${why && `: ${why}`}`;
+        : `started on ${node} ${length}${because(begin)}`;
       return { ...begin, ...end, message: `${service} ${text}` };
     }
     case 'service.stopping':
-      if (isFailure(begin) || !/^\S+ (was disabled and )?stopped on /.test(message)) return undefined;
-      return {
-        ...end,
-        message: `${message.replace(/ on [^\s;]+/, (place) => `${place} ${length}`)}${message.endsWith(SHUTDOWN) ? '' : `: ${why}`}`,
-      };
+      if (isFailure(begin) || !['service.stopped', 'service.disabled'].includes(end.name)) return undefined;
+      if (end.parts?.kind === 'shut-down') return end;
+      return end.parts?.kind === 'stopped'
+        ? { ...end, message: `${message} ${length}${because(begin)}` }
+        : undefined;
     case 'service.migrating':
       return end.name === 'service.started' ? end : undefined;
     case 'service.stopped':
-      return why === 'not started yet' ? end : undefined;
+      return begin.parts.kind === 'initial' ? end : undefined;
     default:
       return undefined;
   }

@@ -111,7 +111,14 @@ test('--service, --since and --until select events, also with --json and --follo
   const { socketPath, cluster } = await withHistory();
   const about = { service: 'vm:gone', node: 'node1' };
   const emit = (seconds: number, name: 'service.starting' | 'service.started'): void => {
-    cluster.emit({ ...about, at: NOW + seconds * 1_000, name, message: `vm:gone: step ${seconds}` });
+    const cause = `step ${seconds}`;
+    cluster.emit({
+      ...about,
+      at: NOW + seconds * 1_000,
+      name,
+      message: `vm:gone: ${cause}`,
+      parts: { cause },
+    });
   };
   emit(10, 'service.starting');
   emit(12, 'service.started');

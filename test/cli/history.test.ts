@@ -3,10 +3,11 @@ import { expect, test } from 'vitest';
 import { givenTime } from '#src/apps/cli/shared/given-time.ts';
 import { serviceHistory } from '#src/views/history.ts';
 
-/** Each line is the name of an event, its node or `-`, and its message. Events are one second apart. */
-function history(...lines: readonly string[]): readonly string[] {
-  const events = lines.map((line, index) => {
-    const [name = '', node = '', ...rest] = line.split(' ');
+/** Each line is `NAME[/KIND] NODE|- MESSAGE`. Events are one second apart. */
+function eventsOf(lines: readonly string[]) {
+  return lines.map((line, index) => {
+    const [head = '', node = '', ...rest] = line.split(' ');
+    const [name = '', kind] = head.split('/');
     const message = rest.join(' ');
     const service = /vm:\w+/.exec(message)?.[0];
     return {
@@ -14,11 +15,15 @@ function history(...lines: readonly string[]): readonly string[] {
       at: index * 1_000,
       name,
       message,
+      parts: { ...(kind && { kind }), cause: /: (.*)/.exec(message)?.[1] ?? '' },
       ...(node !== '-' && { node }),
       ...(service && { service }),
     };
   });
-  return serviceHistory(events, 'vm:a').map(({ message }) => message);
+}
+
+function history(...lines: readonly string[]): readonly string[] {
+  return serviceHistory(eventsOf(lines), 'vm:a').map(({ message }) => message);
 }
 
 const STARTING = 'service.starting n1 vm:a is starting on n1: best node';
@@ -26,7 +31,7 @@ const STARTED = 'service.started n1 vm:a is started on n1';
 
 test('a start is one line, both while it is in progress and afterward', () => {
   const begun = [
-    'service.stopped - vm:a is stopped: not started yet',
+    'service.stopped/initial - vm:a is stopped: not started yet',
     STARTING,
     'resource.starting n1 starting vm:a on n1',
   ];
@@ -47,7 +52,7 @@ test('a stop includes its reason, and a forced power-off stays visible', () => {
       'service.stopping n1 vm:a is stopping on n1: disable requested by an operator',
       'service.forced-off n1 vm:a was powered off',
       'resource.stopped n1 vm:a stopped on n1 in 2 s',
-      'service.disabled - vm:a was disabled and stopped on n1',
+      'service.disabled/stopped - vm:a was disabled and stopped on n1',
     ),
   ).toEqual([
     'vm:a was powered off',
@@ -58,9 +63,9 @@ test('a stop includes its reason, and a forced power-off stays visible', () => {
 test('each failure is reported once', () => {
   const crash = [
     'resource.failed n1 vm:a failed on n1: not running',
-    'service.recovering n1 vm:a failed on n1: not running; restarting in place',
-    'service.recovering - vm:a is recovering: failed on n1: not running; restarting in place',
-    'service.starting n1 vm:a is starting on n1: failed on n1: not running; restarting in place',
+    'service.recovering/failed n1 vm:a failed on n1: not running; restarting in place',
+    'service.recovering/failed - vm:a is recovering: failed on n1: not running; restarting in place',
+    'service.starting/failed n1 vm:a is starting on n1: failed on n1: not running; restarting in place',
     STARTED,
   ];
   const folded = ['vm:a failed on n1: not running; restarting in place', 'vm:a restarted on n1 in 1.0 s'];
@@ -69,8 +74,8 @@ test('each failure is reported once', () => {
     history(
       STARTING,
       'resource.start-failed n1 vm:a failed to start on n1: no disk',
-      'service.stopping n1 vm:a failed to start on n1: no disk; cleaning up',
-      'service.stopped - vm:a stopped on n1 (failed: start: no disk)',
+      'service.stopping/start-failed n1 vm:a failed to start on n1: no disk; cleaning up',
+      'service.stopped/stopped - vm:a stopped on n1 (failed: start: no disk)',
     ),
   ).toEqual(['vm:a failed to start on n1: no disk; cleaning up']);
 });
@@ -79,6 +84,11 @@ test("only the loss of the service's own node is included", () => {
   expect(
     history(STARTED, 'node.lost n3 n3 is lost: no heartbeat', 'node.lost n1 n1 is lost: stopped responding'),
   ).toEqual(['vm:a is started on n1', 'vm:a was on n1 when that node was lost: stopped responding']);
+});
+
+test('the events that 0.3.0 has stored keep their lines', () => {
+  const stored = eventsOf([STARTING, STARTED]).map(({ parts: _, ...event }) => event);
+  expect(serviceHistory(stored, 'vm:a')).toEqual(stored);
 });
 
 const NOW = new Date(2026, 10, 21, 2, 13, 20).getTime();

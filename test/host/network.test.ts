@@ -22,8 +22,17 @@ async function started(hasEvents = true) {
     if (host.hangs) return pause(clock, timeout).then(() => ({ kind: 'timed-out', stdout: '', stderr: '' }));
     const flags = host.hasCarrier ? ['UP', 'LOWER_UP'] : ['UP'];
     const eth0 = { ifname: 'eth0', flags, addr_info: host.hasAddress ? [{ local: OWN, prefixlen: 24 }] : [] };
-    const garbage = host.hasTunnel && args.includes('-details') ? 'fan-map ' : '';
-    return { kind: 'exited', code: 0, stdout: garbage + JSON.stringify([eth0]), stderr: '' };
+    const hasDetails = args.includes('-details');
+    const virtual = (kind: string) => ({
+      ifname: kind,
+      flags,
+      addr_info: [],
+      ...(hasDetails && { linkinfo: { info_kind: kind } }),
+    });
+    const all = host.hasTunnel ? [eth0, virtual('vxlan'), virtual('bridge')] : [eth0];
+    const json = JSON.stringify(all.map((one, ifindex) => ({ ifindex, ...one })));
+    const stdout = json.replace('"info_kind":"vxlan"', '$&,fan-map ');
+    return { kind: 'exited', code: 0, stdout, stderr: '' };
   }
   const files = { read: async () => Buffer.from(host.hasCarrier ? '1\n' : '0\n') };
   const network = createHostNetwork({ clock, commands: { run }, files, log: NO_LOG }, (changed) => {
@@ -88,11 +97,15 @@ test('a reading that hangs delays a decision by 250 ms, which still finds a lost
   expect(network.carrier(OWN)).toBe(true);
 });
 
-test('invalid details of one interface do not hide the others', async () => {
+test('invalid details of one interface hide neither the others nor their kinds', async () => {
   const { network, host, pass } = await started();
   Object.assign(host, { hasTunnel: true, hasCarrier: false });
   await pass(1_000, host.event);
-  expect(network.current()).toMatchObject([{ name: 'eth0', flags: ['UP'] }]);
+  expect(network.current()).toMatchObject([
+    { name: 'eth0', flags: ['UP'] },
+    { name: 'vxlan' },
+    { name: 'bridge', kind: 'bridge' },
+  ]);
 });
 
 test('an unplugged interface is found by an address in its network, or by one that it has lost', async () => {

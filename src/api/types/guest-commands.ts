@@ -22,7 +22,9 @@ import { steps } from './step.ts';
 /** A finding from release 0.3.0 has no code, so it matches none. */
 export const finding = schemaOf<GuestFinding>()(
   object({
-    code: optional(text('`guest.check-failed` or `check.unavailable`')) as unknown as Schema<string>,
+    code: optional(
+      text('`guest.check-failed`, `guest.image-deleted` or `check.unavailable`'),
+    ) as unknown as Schema<string>,
     severity: oneOf(['error', 'warning']),
     stops: oneOf(['start', 'migration'], 'The operation that is prevented; `start` includes migration'),
     text: text(),

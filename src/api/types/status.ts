@@ -427,6 +427,12 @@ export const ClusterEvent = object({
   data: optional(
     described<Readonly<Record<string, unknown>>>(v.record(v.string(), v.unknown()), 'Depends on `name`'),
   ),
+  parts: optional(
+    object({
+      kind: optional(text('How the service has reached its state, such as `start-failed`')),
+      cause: optional(text('The reason in `message`')),
+    }),
+  ),
   clockStep: optional(duration("How far the host's clock was set since the previous event")),
 });
 

@@ -129,7 +129,7 @@ export function createEventLog({ clock, files, log, path, start = 0 }: EventLogD
       const step = clockStep(at);
       const event = { sequence: ++sequence, at, ...(step !== 0 && { clockStep: step }), ...fields };
       history.add(event);
-      const { name, message, ...rest } = fields;
+      const { name, message, parts: _, ...rest } = fields;
       if (EVENTS.get(name)?.level === 'warning') log.warn({ event: name, ...rest }, message);
       else log.info({ event: name, ...rest }, message);
       waiting.push(`${JSON.stringify(event)}\n`);

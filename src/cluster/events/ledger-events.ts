@@ -46,7 +46,7 @@ import { establishedState, migrationPause } from '#src/resources/rules/service-r
 import { SERVICE_RECORD, stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { RecordKind } from '#src/wire/record-kind.ts';
-import { serviceMessage } from './service-message.ts';
+import { serviceText } from './service-message.ts';
 
 export interface EventDiff {
   /**
@@ -175,7 +175,8 @@ function nodeEvents(
     standing === 'member'
       ? `${node} joined the cluster`
       : `${node} ${STANDING_TEXT[standing] ?? `is ${standing}`}: ${why}`;
-  return [{ name, node, message, ...(failover === undefined ? {} : { failover }) }];
+  const parts = standing === 'lost' && { parts: { cause: why } };
+  return [{ name, node, message, ...parts, ...(failover === undefined ? {} : { failover }) }];
 }
 
 function fenceEvents(
@@ -265,7 +266,7 @@ function serviceEvents(
     ...(entry.owner === 0 ? {} : { node: nodeName(entry.owner) }),
     ...(failover === undefined ? {} : { failover }),
     ...(Object.keys(data).length > 0 && { data }),
-    message: serviceMessage(service, entry, nodeName),
+    ...serviceText(service, entry, nodeName),
   });
   return events;
 }

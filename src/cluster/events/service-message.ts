@@ -1,22 +1,41 @@
-/** The message of the event for a service's new state. */
+/** The message of the event for a service's new state, and the parts from which views/history.ts folds such events. */
+
 import { durationText } from '#src/base/elapsed-time.ts';
+import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { inState } from '#src/conditions/format.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { migrationPause, reasonOf, withoutOwnId } from '#src/resources/rules/service-record.ts';
+import {
+  causeOf,
+  isPoweredOff,
+  migrationPause,
+  reasonOf,
+  withoutOwnId,
+} from '#src/resources/rules/service-record.ts';
 import { stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
-export function serviceMessage(
+export function serviceText(
   service: string,
   entry: ServiceEntry,
   nodeName: (id: NodeId) => string,
-): string {
+): Pick<EventFields, 'message' | 'parts'> {
   const state = stateText(entry, nodeName);
   const reason = withoutOwnId(reasonOf(entry), service);
-  const text =
-    ownSentence(service, entry, nodeName) ?? (state === `is ${reason}` ? state : `${state}: ${reason}`);
+  const cause = state === `is ${reason}` ? '' : reason;
+  const text = ownSentence(service, entry, nodeName) ?? (cause === '' ? state : `${state}: ${cause}`);
   const pauseMs = migrationPause(entry);
-  return `${service} ${text}${pauseMs === undefined ? '' : `; the guest was paused for ${durationText(pauseMs)}`}`;
+  const kind = kindOf(entry);
+  return {
+    message: `${service} ${text}${pauseMs === undefined ? '' : `; the guest was paused for ${durationText(pauseMs)}`}`,
+    parts: { ...(kind && { kind }), ...(['starting', 'stopping'].includes(entry.state) && { cause }) },
+  };
+}
+
+function kindOf(entry: ServiceEntry): string | undefined {
+  const kind = entry.whyParts?.kind;
+  if (kind !== 'stopped') return causeOf(entry).facts.initial ? 'initial' : kind;
+  if (entry.state === 'disabled') return isPoweredOff(entry) ? 'shut-down' : kind;
+  return entry.frozen && !entry.held ? 'frozen' : kind;
 }
 
 function stateText(entry: ServiceEntry, nodeName: (id: NodeId) => string): string {

@@ -3,7 +3,7 @@ import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
 import type { OperationStatus } from '#src/api/types/in-progress.ts';
 import type { MigrationProgressStatus } from '#src/api/types/shared-status.ts';
 import type { StatusDocument, WitnessStatus } from '#src/api/types/status.ts';
-import type { Millis } from '#src/base/ports.ts';
+import type { Interfaces, Millis } from '#src/base/ports.ts';
 import type { Observation } from '#src/cluster/fencing/signs-of-life.ts';
 import type { DeviceFault } from '#src/cluster/ledger/device-records.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
@@ -59,6 +59,8 @@ export interface CoreState {
   readonly sensors: ReadonlyMap<NodeId, readonly SensorFault[]>;
   /** The guests in the local libvirt, including running ones that are not managed. */
   readonly guests: ReadonlyMap<string, GuestState>;
+  /** See HostNetwork.current. */
+  readonly interfaces: Interfaces | undefined;
   readonly operations: readonly OperationStatus[];
   readonly eventsAfter: number;
   /** The JSON texts that each part has left for its next run, by key. They are copied only when the reporter starts. */

@@ -85,6 +85,7 @@ export function coreState(parts: NodeParts, history: Readonly<NodeHistory>): Cor
     }),
     sensors: parts.watches.sensorFaults,
     guests: parts.disks.model.guests,
+    interfaces: node.ports.network.current,
     operations: () => parts.operations.current(),
     eventsAfter: () => node.events.earlier,
     memos: () => parts.reports.memos,

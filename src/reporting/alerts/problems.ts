@@ -33,6 +33,15 @@ const CAUSES_FIRST: readonly Area[] = [
   'fencing',
   'storage',
 ];
+/** The texts of these waits refer to the node that reports them without naming it. */
+const LOCAL_WAITS = [
+  'watchdog.expiring',
+  'quorum.lost',
+  'fence.loop-suspected',
+  'fence.delayed',
+  'leave.blocked',
+  'leave.postponed',
+] as const;
 const LONGEST_TEXT = 2_000;
 
 export function problemsOf(status: StatusDocument, intentions: Intentions): readonly Observed[] {
@@ -86,7 +95,7 @@ function textOf(one: Condition, self: string): string {
   const { kind, text, summary, ends, node, reportedBy } = one;
   const statement = ends === undefined ? text : (summary ?? text);
   const origin = reportedBy ?? self;
-  const isLocal = kind === 'warning' ? (node ?? origin) === origin : statement.includes('this node');
+  const isLocal = kind === 'warning' ? (node ?? origin) === origin : hasCode(one, ...LOCAL_WAITS);
   return isLocal && !isClusterWide(one) && !mentions(statement, origin)
     ? `${origin}: ${statement}`
     : statement;

@@ -4,7 +4,7 @@
  */
 
 import { sameJson } from '#src/base/json.ts';
-import type { Millis } from '#src/base/ports.ts';
+import type { Interfaces, Millis } from '#src/base/ports.ts';
 import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import type { CoreState } from '#src/cluster/reporter/view.ts';
 import { firstOf } from '#src/conditions/format.ts';
@@ -29,8 +29,6 @@ type Fault = RaidFault | BondFault | SensorFault;
 /** `since` is in wall-clock ms. */
 type Tracked = Fault & { readonly since: Millis };
 
-/** Unlike the bonding files in /sys, these are read without the kernel's lock for network configuration. */
-const BONDS = '/proc/net/bonding';
 /** A failed air conditioner triggers many sensors, and they share one warning. */
 const MAX_LISTED = 6;
 
@@ -84,8 +82,6 @@ export function createHardwareWatch(deps: PartContext): Part<'hardware'> {
       (guest) => usageRecord(deps.ledger(), guest)?.disks.map(({ source }) => source) ?? [],
     );
 
-  const read = async (path: string): Promise<string> => new TextDecoder().decode(await files.read(path));
-
   /**
    * A failing disk can block a read of /proc/mdstat. The reads are asynchronous and sequential, so they occupy at most
    * one thread of the I/O pool.
@@ -93,17 +89,19 @@ export function createHardwareWatch(deps: PartContext): Part<'hardware'> {
   async function poll(): Promise<void> {
     try {
       const faults: Fault[] = [];
-      for (const fault of raidFaults(await read('/proc/mdstat')))
+      for (const fault of raidFaults(new TextDecoder().decode(await files.read('/proc/mdstat'))))
         faults.push(
           (await mayBelongToGuest(deps.ports, fault, guestDisks())) ? { ...fault, state: 'guest' } : fault,
         );
-      // The directory exists only while the bonding module is loaded.
-      for (const bond of await files.list(BONDS).catch(() => []))
-        faults.push(...bondFaults(bond, await read(`${BONDS}/${bond}`)));
-      update(deps.self, faults);
+      // An unknown state of the interfaces does not prove that a bond has been repaired.
+      const { interfaces } = deps.state;
+      const bonds = interfaces
+        ? bondFaults(interfaces)
+        : known.get(deps.self)?.filter(({ kind }) => kind === 'bond');
+      update(deps.self, [...faults, ...(bonds ?? [])]);
       remember();
     } catch (error) {
-      deps.log.debug({ error: String(error) }, 'cannot read the state of RAID arrays and bonds');
+      deps.log.debug({ error: String(error) }, 'cannot read the state of RAID arrays');
     }
   }
 
@@ -118,17 +116,13 @@ export function createHardwareWatch(deps: PartContext): Part<'hardware'> {
   };
 }
 
-/** Parses the output of `bond_info_show_slave` in the kernel's drivers/net/bonding/bond_procfs.c. */
-function bondFaults(bond: string, text: string): readonly BondFault[] {
-  const members = [...text.matchAll(/^Slave Interface: (\S+)\nMII Status: (.+)/gm)];
-  // The other states are "up", and "going down" and "going back" during the bond's downdelay and updelay.
-  const down = members.filter(([, , status]) => status === 'down');
-  const left = `${members.length - down.length} of ${members.length} links working`;
-  return down.map(([, name = '']) => ({
-    kind: 'bond',
-    name,
-    problem: `${name} in ${bond} is down (${left})`,
-  }));
+function bondFaults(all: Interfaces): readonly BondFault[] {
+  const down = all.filter(({ isDownInBond }) => isDownInBond);
+  return down.map(({ name, master }) => {
+    const members = all.filter((one) => one.master === master);
+    const left = `${members.filter((one) => !down.includes(one)).length} of ${members.length} links working`;
+    return { kind: 'bond', name, problem: `${name} in ${master} is down (${left})` };
+  });
 }
 
 /** Removes commas from the name, because they separate the entries of `ignore_hardware`. */

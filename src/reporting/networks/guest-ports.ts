@@ -2,15 +2,17 @@
  * Detects a fault of one guest's port, which the probes do not pass. A bridge refreshes the sender's address for each frame
  * that it accepts. If a guest sends frames and no address is refreshed, a filter has therefore dropped all of them.
  */
-import { type Millis, type PortActivity, readTextOrEmpty } from '#src/base/ports.ts';
+
+import type { Millis, PortActivity } from '#src/base/ports.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
+import { domainInterfaces } from '#src/libvirt/guest-interfaces.ts';
 import type { PartContext } from '../part.ts';
 
 export interface GuestPortWatch {
-  check(ports: readonly PortActivity[]): Promise<void>;
+  check(ports: readonly PortActivity[]): void;
   warnings(): readonly Condition[];
 }
 
@@ -21,8 +23,6 @@ interface History {
   /** The latest round is first. */
   readonly rounds: readonly Outcome[];
   readonly fault: 'down' | 'dropped' | undefined;
-  /** Known during a fault, unless the port belongs to no managed guest. */
-  readonly service: string | undefined;
 }
 
 const SHORTEST_ROUND_MS: Millis = 4_000;
@@ -36,17 +36,17 @@ export function createGuestPortWatch(context: PartContext): GuestPortWatch {
   let histories = new Map<string, History>();
   let checkedAt = -Infinity;
 
-  async function serviceOf({ name }: PortActivity): Promise<string | undefined> {
+  /** Undefined unless the port belongs to a managed guest, and is meant to be connected. */
+  function serviceOf({ name }: PortActivity): string | undefined {
     for (const [guest, { service }] of guestsOf(config())) {
-      const status = await readTextOrEmpty(context.ports.files, `/run/libvirt/qemu/${guest}.xml`);
-      const card = status.split('</interface>').find((one) => one.includes(`<target dev='${name}'`));
-      if (card !== undefined) return card.includes("<link state='down'") ? undefined : service;
+      const { live } = context.state.guests.get(guest) ?? {};
+      if (live && domainInterfaces(live).interfaces.some(({ port }) => port?.name === name)) return service;
     }
     return undefined;
   }
 
   return {
-    async check(ports) {
+    check(ports) {
       const elapsed = clock.now() - checkedAt;
       if (elapsed < SHORTEST_ROUND_MS) return;
       checkedAt = clock.now();
@@ -57,14 +57,14 @@ export function createGuestPortWatch(context: PartContext): GuestPortWatch {
           ? [outcomeOf(before.port, port, elapsed), ...before.rounds].slice(0, KEPT_ROUNDS)
           : [];
         const fault = faultOf(rounds, before?.fault);
-        const service = fault && (before?.fault ? before.service : await serviceOf(port));
         const isRepaired = before?.fault !== undefined && fault === undefined;
-        next.set(port.name, { port, rounds: isRepaired ? [] : rounds, fault, service });
+        next.set(port.name, { port, rounds: isRepaired ? [] : rounds, fault });
       }
       histories = next;
     },
     warnings: () =>
-      [...histories.values()].flatMap(({ port, fault, service }) => {
+      [...histories.values()].flatMap(({ port, fault }) => {
+        const service = fault && serviceOf(port);
         if (service === undefined || serviceEntry(ledger(), service)?.owner !== self) return [];
         const facts = { service, node: context.nodeName(self), device: port.name };
         return condition(fault === 'down' ? 'guest.port-down' : 'guest.port-filtered', facts);

@@ -63,7 +63,7 @@ export function createNetworkProbes(context: PartContext): Part<'networks'> {
     await probeAll(host.taps, stored);
     for (const node of peers) if (needsReport(node, stored)) void compareWith(node);
     publish();
-    await guestPorts.check([...networks.values()].flatMap((network) => network.guestPorts()));
+    guestPorts.check([...networks.values()].flatMap((network) => network.guestPorts()));
     if (networks.size === 0) return undefined;
     return round < quickUntil ? QUICK_ROUND_MS : ROUND_MS;
   });

@@ -1,16 +1,15 @@
 /** Suggests a rebalance if one node runs all services. */
+
 import type { StatusDocument } from '#src/api/types/status.ts';
-import type { Millis } from '#src/base/ports.ts';
+import { sameItems } from '#src/base/json.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { PartContext } from '../part.ts';
 import { planRebalance } from './rebalance-plan.ts';
-
-/** The plan also depends on the time, because the retry delays of placement expire. */
-const REUSE_MS: Millis = 60_000;
+import { planKey } from './survey.ts';
 
 export function createSuggestion(context: PartContext): () => StatusDocument['rebalance'] {
-  const { state, clock } = context;
+  const { state } = context;
   let cached: { readonly key: readonly unknown[]; readonly moves: number } | undefined;
 
   /** The node that runs all services, if there are several and none of them is in transition. */
@@ -23,14 +22,12 @@ export function createSuggestion(context: PartContext): () => StatusDocument['re
   }
 
   return () => {
-    const { config, view, ledger } = state;
+    const { view } = state;
     const owner = view === undefined || view.members.length < 2 ? undefined : soleOwner();
     if (view === undefined || owner === undefined || state.operations.length > 0) return undefined;
-    const key = [ledger, view, config, Math.floor(clock.now() / REUSE_MS)];
-    if (cached === undefined || cached.key.some((part, index) => part !== key[index])) {
-      const { moves } = planRebalance(context, view, new Map());
-      cached = { key, moves: moves.length };
-    }
+    const key = planKey(context);
+    if (cached === undefined || !sameItems(key, cached.key))
+      cached = { key, moves: planRebalance(context, view, new Map()).moves.length };
     return cached.moves === 0 ? undefined : { node: context.nodeName(owner), moves: cached.moves };
   };
 }

@@ -1,5 +1,7 @@
 /** Reads from the ledger what each member can take over. This is the same whichever node fails. */
+
 import type { ReadinessCause } from '#src/api/types/readiness.ts';
+import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { hasPrerequisites } from '#src/cluster/health/cluster-prerequisites.ts';
 import { differingResources } from '#src/cluster/ledger/difference-records.ts';
@@ -39,6 +41,7 @@ import { downtimeText, moveEffects } from '#src/resources/rules/move-effects.ts'
 import { createServiceIndex } from '#src/resources/rules/service-index.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import type { PartContext } from '../part.ts';
 import { clusterTrials } from '../status/trials.ts';
 
 export type Cause = Omit<ReadinessCause, 'services'>;
@@ -75,6 +78,17 @@ const UNKNOWN = { pending: true, unknown: true } as const;
 
 export function fixedBy({ text, steps }: Advice): Pick<Cause, 'fix' | 'steps'> {
   return { ...(text !== '' && { fix: text }), ...(steps.length > 0 && { steps }) };
+}
+
+const REUSE_MS: Millis = 60_000;
+
+/** A plan can be reused while these values stay the same. It depends on the time only after a failure, whose delays expire. */
+export function planKey({ state: { config, view, ledger }, clock }: PartContext): readonly unknown[] {
+  const hasDelays = config.services.some(({ id }) => {
+    const { failedOn = [], notTo = [], unsteady } = serviceEntry(ledger, id) ?? {};
+    return failedOn.length + notTo.length > 0 || unsteady !== undefined;
+  });
+  return [config, view, ledger, hasDelays && Math.floor(clock.now() / REUSE_MS)];
 }
 
 export function createSurvey(input: SurveyInput): Survey {

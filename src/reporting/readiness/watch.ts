@@ -13,15 +13,13 @@ import { afterChange } from './after-change.ts';
 import { memoryWarnings } from './new-guest.ts';
 import { planRebalance } from './rebalance-plan.ts';
 import { createSuggestion } from './suggestion.ts';
-import { createSurvey } from './survey.ts';
+import { createSurvey, planKey } from './survey.ts';
 import { assessMembers, type Observations, type VerdictInput } from './verdict.ts';
 
 /** The time for the first checks of a daemon, and for any other result that is expected. */
 const EXPECTED_WITHIN_MS: Millis = 60_000;
 /** A change that is undone sooner, as during a migration or a restart, causes no event. */
 const LASTING_MS: Millis = 20_000;
-/** The result also depends on the time, because the retry delays of placement expire. */
-const REUSE_MS: Millis = 60_000;
 
 export function createReadinessWatch(deps: PartContext): Part<'readiness'> {
   const { self, clock, config, state: core, peer } = deps;
@@ -82,9 +80,9 @@ export function createReadinessWatch(deps: PartContext): Part<'readiness'> {
   }
 
   function assess(view: View): readonly NodeReadiness[] {
-    const { devices, ledger } = core;
+    const { devices } = core;
     const local = JSON.stringify([observe(view), devices.faults, [...devices.checked]]);
-    const key = [ledger, view, config(), local, Math.floor(clock.now() / REUSE_MS)];
+    const key = [...planKey(deps), local];
     if (cached === undefined || !sameItems(key, cached.key))
       cached = { key, nodes: assessMembers(inputOf(view)) };
     return cached.nodes;

@@ -6,6 +6,8 @@ import type { PartContext } from '../part.ts';
 
 /** Nothing in a steady cluster becomes a problem in less than a day, but its texts include ages. */
 const REUSE_MS: Millis = 60_000;
+/** For a status that has no conditions, and whose inputs have already lasted for one interval. */
+const IDLE_REUSE_MS: Millis = 30 * 60_000;
 const STATE = [
   'quorum',
   'peers',
@@ -53,14 +55,15 @@ function isSteady({ view, nodes, services, conditions = [] }: StatusDocument): b
 export function createRecentStatus(context: PartContext, build: () => StatusDocument): () => StatusDocument {
   const { clock } = context;
   let last:
-    | { readonly status: StatusDocument; readonly inputs: readonly unknown[]; readonly at: Millis }
+    | { readonly status: StatusDocument; readonly inputs: readonly unknown[]; readonly until: Millis }
     | undefined;
   return () => {
-    if (last !== undefined && clock.now() - last.at < REUSE_MS && sameItems(inputsOf(context), last.inputs))
-      return { ...last.status, at: clock.wall() };
+    const isSame = last !== undefined && sameItems(inputsOf(context), last.inputs);
+    if (isSame && last !== undefined && clock.now() < last.until) return { ...last.status, at: clock.wall() };
     // The spread evaluates the getters, so that the status part is blamed for their faults.
     const status = { ...build() };
-    last = isSteady(status) ? { status, inputs: inputsOf(context), at: clock.now() } : undefined;
+    const until = clock.now() + (isSame && status.conditions?.length === 0 ? IDLE_REUSE_MS : REUSE_MS);
+    last = isSteady(status) ? { status, inputs: inputsOf(context), until } : undefined;
     return status;
   };
 }

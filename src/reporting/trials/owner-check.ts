@@ -114,6 +114,7 @@ export function createOwnerCheck(
       error(
         onlyCopyText({ guest, node: deps.nodeName(self), path }),
         rescueAdvice(guest, serviceOf(guest)).text,
+        { code: 'guest.image-deleted' },
       ),
     );
     return {

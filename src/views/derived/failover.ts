@@ -29,10 +29,13 @@ export function isAway({ lastFailover, view, nodes }: StatusDocument): boolean {
  * `n2 stopped responding at 04:49:04. 5.0 s detection, 3.4 s delay, 0.3 s fence, 0.4 s start. web, db -> n1`. Undefined
  * if there was no failover in the last day.
  */
-export function failoverLine(status: Pick<StatusDocument, 'lastFailover' | 'at'>): string | undefined {
+export function failoverLine(
+  status: Pick<StatusDocument, 'lastFailover' | 'at'>,
+  arrow = '->',
+): string | undefined {
   const { lastFailover, at } = status;
   if (lastFailover === undefined || at - lastFailover.at >= SHOWN_FOR) return undefined;
-  const { loss, observed, sentences } = failoverText(lastFailover, at, '->');
+  const { loss, observed, sentences } = failoverText(lastFailover, at, arrow);
   return oneLine([[loss, ...observed].join('; '), ...sentences].join('. '));
 }
 

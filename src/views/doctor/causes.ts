@@ -33,14 +33,14 @@ export function isRaisedFor(shown: Finding, { code, node, area, severity }: Find
 /** Prints a fault of several guests once, and not at all if a condition reports it. The JSON keeps every finding. */
 export function oncePerGuestFault(findings: readonly Finding[]): readonly Finding[] {
   return findings.flatMap((one) => {
-    const { cause, severity, node, stops, text } = one;
+    const { cause, severity, node, raisedAs, text } = one;
     if (cause === undefined) return one;
     const similar = findings.filter((other) => other.severity === severity && other.node === node);
     const same = similar.filter((other) => other.cause === cause);
     const isRaised = similar.some((other) =>
       hasCode(other, 'guest.host-unfit')
         ? other.raisedFor === cause
-        : stops === 'start' && hasCode(other, 'guest.image-deleted'),
+        : other.code === raisedAs && hasCode(other, 'guest.image-deleted'),
     );
     if (isRaised || same[0] !== one) return [];
     return same.length === 1 ? one : { ...one, text: `${text}; this affects ${same.length} guests` };

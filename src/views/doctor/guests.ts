@@ -73,9 +73,9 @@ function ofGuest({ name, findings, nodes }: GuestReport): readonly Finding[] {
     if (worst === undefined) return [];
     const others = all.filter(({ severity }) => severity === worst.severity).length - 1;
     const more = others === 0 ? '' : ` (and ${others} more)`;
-    const { severity, text: cause, stops } = worst;
+    const { severity, text: cause, code: raisedAs } = worst;
     return [
-      finding('guest.check-failed', node, `${name}: ${cause}${more}`, steps, { severity, cause, stops }),
+      finding('guest.check-failed', node, `${name}: ${cause}${more}`, steps, { severity, cause, raisedAs }),
     ];
   };
   const checked = nodes.filter((one) => whyUnchecked(one) === undefined);

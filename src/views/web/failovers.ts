@@ -57,7 +57,7 @@ function viewOf(failover: FailoverStatus, { at: now, fences }: StatusDocument): 
     at: failover.at,
     // The text contains only the time of day.
     day: clockTime(failover.at, now).slice(0, -'hh:mm:ss'.length).trimEnd(),
-    text: failoverLine({ lastFailover: failover, at: failover.at })?.replaceAll(' -> ', ' → ') ?? '',
+    text: failoverLine({ lastFailover: failover, at: failover.at }, '→') ?? '',
     spans: partsOf(failover),
     open: fences.some(({ id, state }) => id === failover.id && state !== 'fenced' && state !== 'called-off'),
   };

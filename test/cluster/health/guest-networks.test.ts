@@ -303,3 +303,17 @@ describe("a restart of the host's networking", () => {
     await world.until('all guests are reachable', () => allReachable(world), 10_000);
   });
 });
+
+test('both nodes warn while one cannot list its interfaces', async () => {
+  const world = await pair();
+  const reported = () =>
+    [1, 2].map((id) => statusOf(world, id).conditions?.filter(({ code }) => code === 'network.unknown'));
+  world.bridges.setReadable(2, false);
+  await world.run(10_000);
+  expect(reported()).toEqual([[], []]);
+  await world.run(30_000);
+  expect(reported()).toMatchObject([[{ node: 'node2' }], [{ node: 'node2' }]]);
+  world.bridges.setReadable(2, true);
+  await world.run(10_000);
+  expect(reported()).toEqual([[], []]);
+});

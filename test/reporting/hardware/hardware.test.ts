@@ -1,5 +1,7 @@
-/** Hardware warnings. The files have the format of the kernel's drivers/md/md.c and drivers/net/bonding/bond_procfs.c. */
+/** Hardware warnings. The files have the format of the kernel's drivers/md/md.c. */
+
 import { describe, expect, test } from 'vitest';
+import { parseInterfaces } from '#src/base/interfaces.ts';
 import { createSensorWatch } from '#src/cluster/health/hardware-sensors.ts';
 import { publishedByPeers } from '#src/cluster/health/published-warnings.ts';
 import { OWN_WARNINGS } from '#src/cluster/ledger/warning-records.ts';
@@ -40,30 +42,6 @@ const HEALTHY = mdstat(PAIR, '[2/2] [UU]');
 const FAILED = mdstat('active raid1 sdb1[1](F) sda1[0]', '[2/1] [U_]');
 const PULLED = mdstat('active (auto-read-only) raid1 sda1[0]', '[2/1] [U_]');
 const rebuilding = (percent: number): string => mdstat(PAIR, '[2/1] [U_]', syncing('recovery', percent));
-
-function bond(...states: readonly string[]): string {
-  const members = states.map(
-    (state, index) => `
-Slave Interface: eth${index}
-MII Status: ${state}
-Speed: Unknown
-Duplex: Unknown
-Link Failure Count: 1
-Permanent HW addr: 52:54:00:00:00:0${index}
-Slave queue ID: 0
-`,
-  );
-  return `Ethernet Channel Bonding Driver: v6.1.0-18-amd64
-
-Bonding Mode: fault-tolerance (active-backup)
-Primary Slave: None
-Currently Active Slave: eth0
-MII Status: ${states.includes('up') ? 'up' : 'down'}
-MII Polling Interval (ms): 100
-Up Delay (ms): 0
-Down Delay (ms): 0
-${members.join('')}`;
-}
 
 describe('/proc/mdstat', () => {
   test.each([
@@ -168,8 +146,11 @@ describe('in a cluster', () => {
 
   test('both nodes show a bond member that is down, until it is ignored', async () => {
     const world = await runningCluster(plan);
-    put(world, '/proc/net/bonding/unused', bond());
-    put(world, '/proc/net/bonding/bond0', bond('up', 'down', 'going back'));
+    for (const [index, state] of ['UP', 'DOWN', 'GOING_BACK'].entries()) {
+      const linkinfo = { info_slave_kind: 'bond', info_slave_data: { mii_status: state } };
+      const entry = { ifname: `eth${index}`, flags: ['UP'], addr_info: [], master: 'bond0', linkinfo };
+      for (const one of parseInterfaces(JSON.stringify([entry]))) world.bridges.override(2, one.name, one);
+    }
     await world.run(20_000);
     for (const node of [1, 2])
       expect(statusOf(world, node).conditions).toMatchObject([

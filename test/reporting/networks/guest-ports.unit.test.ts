@@ -13,18 +13,21 @@ test.each([
   ['a port that is down', 'addd', 'vnet0', ['guest.port-down']],
   ['a repaired port', 'addda', 'vnet0', []],
   ['an unmanaged guest', 'addd', 'vnet1', []],
-])('%s', async (_, rounds, name, expected) => {
+])('%s', (_, rounds, name, expected) => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const { context, texts } = fakeContext(['web'], () => '');
-  texts.set('/run/libvirt/qemu/web.xml', "<interface><target dev='vnet0'/></interface>");
+  const { context, state } = fakeContext(['web'], () => '');
+  const card = "<interface><source bridge='br0'/><target dev='vnet0'/></interface>";
+  Object.assign(state, {
+    guests: new Map([['web', { live: `<domain><devices>${card}</devices></domain>` }]]),
+  });
   const watch = createGuestPortWatch(context);
   let frames = 0;
   for (const round of rounds) {
     vi.advanceTimersByTime(5_000);
     frames += round === '1' ? 1 : 5;
     const bytes = frames * (round === 'r' ? 60 : 74);
-    await watch.check([{ name, isDown: round === 'd', frames, bytes, idle: round === 'a' ? 100 : 6_000 }]);
+    watch.check([{ name, isDown: round === 'd', frames, bytes, idle: round === 'a' ? 100 : 6_000 }]);
   }
   expect(watch.warnings().map(({ code }) => code)).toEqual(expected);
 });
