@@ -1,4 +1,5 @@
 /** The texts of the warnings about a data disk that hangs or is extremely slow. */
+import type { Wording } from './types.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { type Advice, advise } from './advise.ts';
 import { firstOf } from './format.ts';
@@ -21,12 +22,7 @@ interface HungDisk extends StalledDisk {
   readonly unfenceable?: readonly string[];
 }
 
-interface Texts {
-  readonly summary: string;
-  readonly remedies: readonly Advice[];
-}
-
-export function hungDisk(disk: HungDisk): Texts {
+export function hungDisk(disk: HungDisk): Wording {
   const { node, disks, services, after, obstacle, survivor } = disk;
   const fact = `the data disk ${disks} of ${node} hangs`;
   if (services.length === 0) return { summary: fact, remedies: [repair(node)] };
@@ -52,7 +48,7 @@ function overrides({ node, lacksData, unfenceable }: HungDisk, on: string): read
   ];
 }
 
-export function slowDisk({ node, disks, isDetached }: StalledDisk & { readonly isDetached: boolean }): Texts {
+export function slowDisk({ node, disks, isDetached }: StalledDisk & { readonly isDetached: boolean }): Wording {
   const state = isDetached
     ? 'was detached from DRBD because it was extremely slow'
     : 'is extremely slow, which delays the writes on both nodes';

@@ -25,16 +25,14 @@ export function since(at: Millis, now: Millis): string {
 /** `2026-11-21 02:13:05.123`, local time. */
 export function stamp(at: Millis): string {
   const date = new Date(at);
-  const time = `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
-  return `${day(date)} ${time}.${String(date.getMilliseconds()).padStart(3, '0')}`;
+  return `${day(date)} ${clockTime(at, at)}.${String(date.getMilliseconds()).padStart(3, '0')}`;
 }
 
 /** The time as C's ctime() prints it, without the newline: `Thu Jan  1 00:00:00 1970`. */
 export function ctime(at: Millis): string {
   const date = new Date(at);
-  const time = `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
   const dayOfMonth = String(date.getDate()).padStart(2, ' ');
-  return `${DAYS[date.getDay()]} ${MONTHS[date.getMonth()]} ${dayOfMonth} ${time} ${date.getFullYear()}`;
+  return `${DAYS[date.getDay()]} ${MONTHS[date.getMonth()]} ${dayOfMonth} ${clockTime(at, at)} ${date.getFullYear()}`;
 }
 
 const DAYS = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];

@@ -19,9 +19,9 @@ export async function runAsRoot(
   file: string,
   args: readonly string[],
 ): Promise<Extract<CommandOutcome, { kind: 'exited' }> | undefined> {
-  const outcome = await run(ports, 'sh', ['-c', AS_ROOT, 'sh', file, ...args]);
-  const isRefusal = outcome.kind === 'exited' && outcome.code === 1 && outcome.stderr === '';
-  return outcome.kind === 'exited' && !isRefusal ? outcome : undefined;
+  const outcome = await exitOf(ports, 'sh', ['-c', AS_ROOT, 'sh', file, ...args]);
+  const isRefusal = outcome?.code === 1 && outcome.stderr === '';
+  return isRefusal ? undefined : outcome;
 }
 
 /** Like `ask`, but also returns the partial output of a program that failed or was killed. */

@@ -31,6 +31,20 @@ export interface Cell {
 /** A string is a cell without color or commands. */
 export type Row = readonly (Cell | string)[];
 
+/** The first row holds the titles, unless the table is empty. */
+export type Table = readonly (readonly Cell[])[];
+
+export function titled(titles: readonly string[], rows: Table, { dim }: Palette): Table {
+  return rows.length === 0 ? [] : [titles.map((text) => ({ text, paint: dim })), ...rows];
+}
+
+/** Omits the lines without a text. */
+export function labeled(lines: readonly Labeled[], paint: Paint): Table {
+  return lines.filter(([, text]) => text).map(([label, text = '', steps]) => [{ text: label, paint }, { text, steps }]);
+}
+
+export type Labeled = readonly [label: string, text: string | undefined, steps?: readonly Step[] | undefined];
+
 /** The minimum width of a wrapped last column. With less room, a long text is printed below its row. */
 const NARROWEST = 20;
 const BELOW = 4;

@@ -58,11 +58,10 @@ export function createLinkWatch(deps: NodeContext, suspect: () => void): LinkWat
 
   /** Whether the state is unchanged since the last check and has not been reported yet. */
   function isNew<T>(all: Map<string, Debounced<T>>, key: string, value: T, first: T): boolean {
-    const debounced = all.get(key) ?? { value: first, seen: first };
+    const debounced = all.getOrInsert(key, { value: first, seen: first });
     const lasts = debounced.seen === value && debounced.value !== value;
     if (lasts) debounced.value = value;
     debounced.seen = value;
-    all.set(key, debounced);
     return lasts;
   }
 

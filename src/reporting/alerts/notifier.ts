@@ -135,12 +135,7 @@ export function createNotifier(deps: NotifierDeps): Notifier {
   }
 
   function receiverOf(config: NotifyConfig): Receiver {
-    const key = JSON.stringify(config);
-    const known = receivers.get(key);
-    if (known !== undefined) return known;
-    const receiver: Receiver = { config, queue: [], dropped: 0, busy: false, problem: undefined };
-    receivers.set(key, receiver);
-    return receiver;
+    return receivers.getOrInsert(JSON.stringify(config), { config, queue: [], dropped: 0, busy: false, problem: undefined });
   }
 
   function enqueue({ event, scope, isCoordinator }: Parameters<Notifier['event']>[0]): void {

@@ -99,8 +99,7 @@ export function createBackupTracker(deps: PartContext): Part<'backups'> {
     if (core.isCoordinator) return store(update);
     const reply = await deps.rpc().forward('backup', update);
     // The coordinator's part may be restarting, and an update can be applied twice.
-    if (reply.code === 'FAIL') return { ...reply, code: 'AGAIN' };
-    return reply.code === 'INVAL' ? result('FAIL', OLDER_COORDINATOR) : reply;
+    return reply.code === 'FAIL' ? { ...reply, code: 'AGAIN' } : reply;
   }
 
   async function poll(activity: Activity): Promise<void> {
@@ -232,8 +231,6 @@ export function createBackupTracker(deps: PartContext): Part<'backups'> {
     },
   };
 }
-
-const OLDER_COORDINATOR = 'the coordinator runs a version of Picket that does not record backups';
 
 function keyOf({ run: { node, boot, pid, startTicks }, guest }: Activity): string {
   return [node, boot, pid, startTicks, guest].join(' ');

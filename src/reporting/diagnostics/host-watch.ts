@@ -64,7 +64,8 @@ type Peer = HostSummary & {
 type Found = ArgumentOf<'doctor-publish'>;
 type DrbdFacts = Pick<MemberLook, 'drbd' | 'spareDrbd'>;
 
-export interface HostWatch extends Required<Pick<Part<'diagnostics'>, 'start' | 'poll' | 'stop'>> {
+export interface HostWatch {
+  readonly part: Omit<Part<'diagnostics'>, 'methods'>;
   readonly system: Inspection<HostFacts>;
   readonly key: Inspection<KeyFacts>;
   readonly drbd: Inspection<DrbdFacts>;
@@ -73,9 +74,6 @@ export interface HostWatch extends Required<Pick<Part<'diagnostics'>, 'start' | 
   /** Compares this host with its peers now, and raises the faults that doctor has just found. */
   compare(found: Found): Promise<void>;
   readonly summary: CallHandlers<'host-summary'>['host-summary'];
-  reloaded(): void;
-  warnings(): readonly Condition[];
-  localWarnings(): readonly Condition[];
 }
 
 export function createHostWatch(deps: PartContext): HostWatch {
@@ -282,6 +280,7 @@ export function createHostWatch(deps: PartContext): HostWatch {
   }
 
   return {
+    part: {
     poll,
     stop() {
       isStopped = true;
@@ -290,6 +289,12 @@ export function createHostWatch(deps: PartContext): HostWatch {
       // A simulated host has nothing to inspect.
       if (deps.inspectHost !== undefined) begin();
     },
+    reloaded() {
+ isReloaded = true;
+},
+ warnings: () => own.flatMap((one) => one.conditions()),
+ localWarnings: peers.conditions,
+},
     system,
     key,
     drbd,
@@ -320,11 +325,6 @@ export function createHostWatch(deps: PartContext): HostWatch {
         ...(first && { error: first.summary ?? first.text }),
       };
     },
-    reloaded() {
-      isReloaded = true;
-    },
-    warnings: () => own.flatMap((one) => one.conditions()),
-    localWarnings: peers.conditions,
   };
 }
 

@@ -3,6 +3,7 @@
  * and a command in a login shell has a different environment.
  */
 
+import type { Methods } from '#src/cluster/reporter/contract.ts';
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { TestDelivery } from '#src/api/types/notify.ts';
 import type { ArgumentOf, ReplyOf } from '#src/cluster/base/calls.ts';
@@ -14,14 +15,9 @@ import type { Delivery } from '#src/reporting/alerts/channels/transport.ts';
 import { type Notification, sendNotification, shownTarget } from '#src/reporting/alerts/notifier.ts';
 import type { PartContext } from '../part.ts';
 
-export interface NotifyTest {
-  readonly run: HandlersOf<'notifyTest'>;
-  answer(request: ArgumentOf<'notify-test'>): Promise<ReplyOf<'notify-test'>>;
-}
-
-export function createNotifyTest({ config, self, nodeName, ports, rpc }: PartContext): NotifyTest {
+export function createNotifyTest({ config, self, nodeName, ports, rpc }: PartContext): Pick<Methods<'diagnostics'>, 'notifyTest' | 'notify-test'> {
   return {
-    async run(request) {
+    async notifyTest(request) {
       const nodes = config().nodes.map(async ({ id, name }) => {
         const reply = await rpc().ask(id, 'notify-test', request);
         return reply instanceof Error
@@ -30,7 +26,7 @@ export function createNotifyTest({ config, self, nodeName, ports, rpc }: PartCon
       });
       return { nodes: await Promise.all(nodes) };
     },
-    async answer({ name: wanted, events }) {
+    async 'notify-test'({ name: wanted, events }) {
       const { name: cluster, notify = [] } = config();
       const alert = testAlert(cluster, nodeName(self), ports.clock.wall());
       const alerts = targetsOf(config())

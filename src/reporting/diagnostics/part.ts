@@ -10,17 +10,9 @@ import { createReportExchange } from './report-exchange.ts';
 const REFRESH_MS: Millis = 3_000;
 
 export function createDiagnostics(context: PartContext): Part<'diagnostics'> {
-  const { run: notifyTest, answer: answerTest } = createNotifyTest(context);
-  const { ask, answer: report } = createReportExchange({ ...context, node: context });
   const watch = createHostWatch(context);
-  const { start, poll, stop, reloaded, warnings, localWarnings } = watch;
   return {
-    start,
-    poll,
-    stop,
-    reloaded,
-    warnings,
-    localWarnings,
+    ...watch.part,
     methods: {
       ...createNodeDoctor(context, watch),
       'host-summary': watch.summary,
@@ -29,10 +21,8 @@ export function createDiagnostics(context: PartContext): Part<'diagnostics'> {
         if (hasFault || watch.checks.conditions().length > 0)
           await waitAtMost(context.clock, REFRESH_MS, watch.checks.run(true));
       },
-      ask,
-      report,
-      notifyTest,
-      'notify-test': answerTest,
+      ...createReportExchange(context),
+      ...createNotifyTest(context),
     },
   };
 }

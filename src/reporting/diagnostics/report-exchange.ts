@@ -9,17 +9,11 @@ import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { PartContext } from '../part.ts';
 
-export interface ReportExchangeDeps {
-  /** `gatherReport` is absent if reports are unsupported. */
-  readonly node: Pick<PartContext, 'gatherReport'>;
-  readonly config: () => Pick<ClusterConfig, 'nodes'>;
-  readonly rpc: () => Pick<ClusterRpc, 'ask'>;
-  readonly clock: Clock;
-}
+export type ReportExchangeDeps = Pick<PartContext, 'gatherReport' | 'config' | 'rpc' | 'clock'>;
 
 export interface ReportExchange extends HandlersOf<'report'> {
   /** Answers for this host. Never rejects. */
-  answer(request: ReportRequest): Promise<ReportAnswer>;
+  report(request: ReportRequest): Promise<ReportAnswer>;
 }
 
 /** Chunk size in bytes. It is small because a member's sessions also carry its commands. */
@@ -43,7 +37,7 @@ interface Part {
 }
 
 export function createReportExchange(deps: ReportExchangeDeps): ReportExchange {
-  const { clock, node: here } = deps;
+  const { clock, gatherReport: gather } = deps;
   let numbers = 0;
   let current: Part | undefined;
   let forget: Cancel | undefined;
@@ -55,7 +49,6 @@ export function createReportExchange(deps: ReportExchangeDeps): ReportExchange {
   }
 
   function begin(from: number, to: number): ReportAnswer | Promise<ReportAnswer> {
-    const gather = here.gatherReport;
     if (gather === undefined) return { problem: 'its picketd cannot collect a report' };
     const span = `${from} ${to}`;
     if (current?.fetched === false) {
@@ -85,12 +78,8 @@ export function createReportExchange(deps: ReportExchangeDeps): ReportExchange {
     return { data };
   }
 
-  async function answer(request: ReportRequest): Promise<ReportAnswer> {
-    return 'from' in request ? begin(request.from, request.to) : piece(request.part, request.piece);
-  }
-
   return {
-    answer,
+    report: async (request) => ('from' in request ? begin(request.from, request.to) : piece(request.part, request.piece)),
     async ask(name, request) {
       const node = deps.config().nodes.find((one) => one.name === name)?.id;
       if (node === undefined) return { problem: 'it is not a member of the cluster' };

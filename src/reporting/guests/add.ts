@@ -77,12 +77,7 @@ export async function planGuest(
   const checked = allowed.filter(
     (node) => holders.includes(node) || command.without?.includes(node) !== true,
   );
-  const problems = [
-    ...missingAgents(deps, command),
-    ...(report === undefined
-      ? ['no node returned a report']
-      : [...errorsIn(report, checked), ...outsideDomain(report, allowed)]),
-  ];
+  const problems = report === undefined ? ['no node returned a report'] : [...errorsIn(report, checked), ...outsideDomain(report, allowed)];
   const edited = addGuest(current, edit(command));
   if ('problem' in edited) return refused(`cannot add the guest to cluster.xml: ${edited.problem}`);
   const shown = addGuest(maskSecrets(current, secretAttributes(deps.agents)), edit(command));
@@ -152,14 +147,6 @@ function outsideDomain({ on }: GuestReport, eligibleNodes: readonly string[]): r
       ({ node }) =>
         `it is running on ${node}, which is outside its failover domain, so it would be moved immediately`,
     );
-}
-
-/** Returns a problem for each required resource type that this release has no agent for. */
-function missingAgents({ agents }: AddingDeps, { drbd }: GuestAddCommand): readonly string[] {
-  const types = drbd.length > 0 ? ['vm', 'drbd'] : ['vm'];
-  return types
-    .filter((type) => agents.find(type) === undefined)
-    .map((type) => `this version of Picket has no agent for ${type}, so the guest would not be managed`);
 }
 
 /** The errors in the report, one line each, with their remedies. */

@@ -11,14 +11,9 @@ export function changedGuests(
   next: ClusterConfig,
 ): ReadonlyMap<string, readonly string[]> {
   const changed = [...guestsOf(next)].flatMap(
-    ([
-      guest,
-      {
-        resource: { attributes },
-      },
-    ]) => {
+    ([guest, kept]) => {
       // A guest with its own definition file does not have to be defined in any libvirt yet.
-      if ((attributes['xmlfile'] ?? attributes['path']) !== undefined) return [];
+      if ((kept.resource.attributes['xmlfile'] ?? kept.resource.attributes['path']) !== undefined) return [];
       const storageIn = (config: ClusterConfig): unknown => [
         guestsOf(config).get(guest)?.drbd,
         providedFor(config, guest),

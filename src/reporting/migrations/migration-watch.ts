@@ -155,8 +155,7 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
       const route = routes.find(({ uri }) => !failedUris.has(uri));
       if (failure !== undefined || !route?.data || (await takesTunnel(route))) return failure;
       const { data } = route;
-      if (!streams.has(data)) streams.set(data, testStream(to, data, isThorough));
-      return streams.get(data);
+      return streams.getOrInsertComputed(data, () => testStream(to, data, isThorough));
     };
   }
 

@@ -64,8 +64,8 @@ import { trialsField } from './trials.ts';
 export interface StatusInput
   extends StartUpInput,
     SummaryInput,
-    Pick<DrainEstimateInput, 'progress' | 'canMigrate'>,
-    Omit<ServiceWaitsInput, 'members' | 'elsewhere' | 'entry' | 'memoryHolders' | 'canMigrate'> {
+    Pick<DrainEstimateInput, 'progress' | 'canMigrate' | 'placement'>,
+    Omit<ServiceWaitsInput, 'members' | 'elsewhere' | 'entry' | 'delay' | 'memoryHolders' | 'canMigrate'> {
   /** See Heartbeat.contained. */
   readonly isContained?: boolean;
   /** The time since the node was confirmed off; undefined if it was not. */
@@ -85,8 +85,6 @@ export interface StatusInput
   readonly running?: readonly OperationKind[];
   /** When the warning first appeared; undefined if that is unknown. */
   readonly sinceOf?: (warning: Condition) => Millis | undefined;
-  /** The services that remain on a node in standby; undefined except on the coordinator. */
-  readonly left?: ((node: NodeId) => Left) | undefined;
 }
 
 export function buildStatus(input: StatusInput): StatusDocument {
@@ -370,6 +368,7 @@ function waitsOfServices(input: StatusInput): readonly Condition[] {
     members,
     elsewhere,
     entry,
+    delay: (service) => input.placement?.delays.get(service) ?? {},
     memory: (node) => memoryOf(ledger, node),
     hostFault: (node, service) => whyCannotStart(ledger, view, node, service),
   });

@@ -124,7 +124,9 @@ function standbyWaits(
 ): readonly Condition[] {
   const { since } = standby;
   const estimate = drainEstimate(input, node);
-  const { moving, stays } = input.left?.(node) ?? leftByLedger(node, name, standby, input);
+  const { moving = [], stays = [] } = input.placement
+    ? (input.placement.left.get(node) ?? {})
+    : leftByLedger(node, name, standby, input);
   return [
     ...(moving.length === 0
       ? []

@@ -1,4 +1,5 @@
 /** The time that the migrations off a node in standby still need, as every member shows it. */
+import type { Observations } from '#src/cluster/reporter/view.ts';
 import type { MigrationEstimate, MigrationProgressStatus } from '#src/api/types/shared-status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
@@ -15,20 +16,19 @@ export interface DrainEstimateInput {
   readonly ledger: Ledger;
   /** Wall-clock ms. */
   readonly now: Millis;
-  /** The services that remain on a node in standby; undefined except on the coordinator. */
-  readonly left?: ((node: NodeId) => Left) | undefined;
+  readonly placement?: Observations['placement'];
   /** The progress of a migration that began at `since` (wall-clock ms); undefined while it is unknown. */
   readonly progress?: (service: string, since: Millis) => MigrationProgressStatus | undefined;
   readonly canMigrate?: (service: ServiceConfig) => boolean;
 }
 
 export function drainEstimate(
-  { config, ledger, now, left, progress, canMigrate }: DrainEstimateInput,
+  { config, ledger, now, placement, progress, canMigrate }: DrainEstimateInput,
   node: NodeId,
 ): MigrationEstimate | undefined {
   const memory = standbyDirective(ledger, node) && memoryOf(ledger, node);
   if (memory === undefined) return undefined;
-  const moving = left?.(node).moving;
+  const moving = placement && (placement.left.get(node)?.moving ?? []);
   const guests = config.services.filter((service) => {
     const entry = serviceEntry(ledger, service.id);
     if (entry?.owner !== node || canMigrate?.(service) !== true || moving?.includes(service.id) === false)

@@ -31,28 +31,14 @@ export function createStatus(context: PartContext): Part<'status'> {
 
 function nodeStatus(context: PartContext): StatusDocument {
   const { self, boot, state, clock, nodeName, use } = context;
-  const { version, config, configDigest, configFile, view, viewEnded, ledger, quorum, peers } = state;
-  const { leaving, holds, witness, unstored, operations } = state;
+  const { config, view, ledger, operations } = state;
   const observed = context.observe();
-  const { leavers, waits, watchdog, isContained, unbound, doubtSince, placement, degraded, lockspaces } =
-    observed;
+  const { leavers, waits, watchdog, isContained, unbound, doubtSince, placement, degraded, lockspaces } = observed;
   const { backups, warnings = [] } = use('backups', (part) => part.shown()) ?? {};
   const document = buildStatus({
+    ...state,
     self,
     boot,
-    version,
-    config,
-    configDigest,
-    configFile,
-    view,
-    viewEnded,
-    ledger,
-    quorum,
-    peers,
-    leaving,
-    holds,
-    witness,
-    unstored,
     leavers,
     waits,
     watchdog,
@@ -66,11 +52,7 @@ function nodeStatus(context: PartContext): StatusDocument {
     canMigrate: (service) => migratableAmong(config.services, service, context.agents).can,
     offFor: (node) => observed.offFor.get(node),
     startUp: { decision: observed.decision, since: state.startedAt },
-    left: placement && ((node) => placement.left.get(node) ?? { moving: [], stays: [] }),
-    stopWaits: (service) => placement?.delays.get(service)?.stop,
-    unplaced: (service) => placement?.delays.get(service)?.unplaced,
-    keptByStandby: (service) => placement?.delays.get(service)?.keptByStandby ?? [],
-    nextTry: (service) => placement?.delays.get(service)?.nextTry,
+    placement,
     devices: ownDevices(state),
     sinceOf: (warning) => observed.warnedSince.get(identityOf(warning)),
     warnings: [

@@ -1,4 +1,6 @@
 /** The waits of services: for a node that can run them, for other services to stop first, or for a migration. */
+import { progressText } from '#src/views/status/services.ts';
+import type { Delay } from '#src/cluster/reporter/view.ts';
 import type { MigrationProgressStatus } from '#src/api/types/shared-status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { cleanUp, needsCleanup } from '#src/cluster/services/clean-up.ts';
@@ -34,14 +36,8 @@ export interface ServiceWaitsInput {
   /** The finding of a node's checks that prevents the start of the service. */
   readonly hostFault?: (node: NodeId, service: string) => string | undefined;
   readonly memoryHolders: (node: NodeId) => readonly string[];
-  /** Why a service is not placed, from the coordinator; undefined on other members. */
-  readonly unplaced: (service: string) => string | undefined;
-  /** The next start attempt of a service that has failed on every node, from the coordinator. */
-  readonly nextTry?: ((service: string) => NextTry | undefined) | undefined;
-  /** The nodes that could run the service if they were not in standby, from the coordinator. */
-  readonly keptByStandby?: ((service: string) => readonly string[]) | undefined;
-  /** Why the stop or local restart of a service is delayed, from the coordinator. */
-  readonly stopWaits?: ((service: string) => string | undefined) | undefined;
+  /** Empty except on the coordinator. */
+  readonly delay: (service: string) => Partial<Delay>;
   /** Whether the service is stopped because it yields, which is a state and not a wait. */
   readonly hasYielded?: ((service: ServiceConfig) => boolean) | undefined;
   readonly canMigrate?: ((service: ServiceConfig) => boolean) | undefined;
@@ -120,13 +116,10 @@ function placedElsewhere(service: ServiceConfig, input: ServiceWaitsInput): read
   if (record === undefined) return [];
   const shortages = record.frozen ? [] : memoryShortages(service, input);
   if (shortages.length === input.members.length)
-    return placeWait(service, { ...input, unplaced: () => shortages.join('; ') });
+    return placeWait(service, input, { unplaced: shortages.join('; ') });
   const frozen = input.members.map((node) => frozenYielders(input.config, service, input.entry, [node]));
   if (!record.frozen && frozen.every((ids) => ids.length > 0))
-    return placeWait(service, {
-      ...input,
-      unplaced: () => `${frozen.flat().join(', ')} cannot yield while frozen`,
-    });
+    return placeWait(service, input, { unplaced: `${frozen.flat().join(', ')} cannot yield while frozen` });
   const failed = failedStarts(service, record, input);
   if (failed === undefined) return [];
   return [
@@ -182,14 +175,13 @@ function failedStarts(
   return { cause: where.join('; '), since: Math.min(since, ...failedOn.map(({ at }) => at)) };
 }
 
-function placeWait(service: ServiceConfig, input: ServiceWaitsInput): readonly Condition[] {
-  const { members, config, entry, unplaced, nextTry, keptByStandby } = input;
+function placeWait(service: ServiceConfig, input: ServiceWaitsInput, delay = input.delay(service.id)): readonly Condition[] {
+  const { members, config, entry } = input;
+  const { unplaced: why, nextTry: next, keptByStandby = [] } = delay;
   // An instance that is bound to an offline node is not expected to run.
   if (service.only !== undefined && !members.includes(service.only)) return [];
-  const why = unplaced(service.id);
   const record = entry(service.id);
   if (why === undefined || record === undefined) return [];
-  const next = nextTry?.(service.id);
   const facts = {
     service: service.id,
     next: next?.node,
@@ -199,7 +191,7 @@ function placeWait(service: ServiceConfig, input: ServiceWaitsInput): readonly C
   const failed = next && failedStarts(service, record, input);
   if (failed !== undefined) return [condition('service.start-failed', { ...facts, ...failed })];
   const nodes = config.nodes.filter(({ id }) => !members.includes(id)).map(({ name }) => name);
-  const standby = next === undefined ? (keptByStandby?.(service.id) ?? []) : [];
+  const standby = next === undefined ? keptByStandby : [];
   const lacksMemory = memoryShortages(service, input).length > 0;
   const frozen = frozenYielders(config, service, entry, members);
   return [
@@ -217,11 +209,11 @@ function placeWait(service: ServiceConfig, input: ServiceWaitsInput): readonly C
 
 function bootWait(
   service: ServiceConfig,
-  { entry, members, config, stopWaits }: ServiceWaitsInput,
+  { entry, members, config, delay }: ServiceWaitsInput,
 ): readonly Condition[] {
   const record = entry(service.id);
   if (record === undefined || establishedState(record) !== 'starting') return [];
-  if (!members.includes(record.owner) || stopWaits?.(service.id) !== undefined) return [];
+  if (!members.includes(record.owner) || delay(service.id).stop !== undefined) return [];
   const checks = startOrder(service).flatMap(({ type, attributes }) =>
     type === 'vm' ? attributes['alive']?.trim() || [] : [],
   );
@@ -232,9 +224,9 @@ function bootWait(
 
 function stopWait(
   { id }: ServiceConfig,
-  { entry, stopWaits, config }: ServiceWaitsInput,
+  { entry, delay, config }: ServiceWaitsInput,
 ): readonly Condition[] {
-  const why = stopWaits?.(id);
+  const why = delay(id).stop;
   const since = entry(id)?.since;
   if (why === undefined || since === undefined) return [];
   const isStart = entry(id)?.state === 'starting' || entry(id)?.state === 'migrating';
@@ -272,14 +264,12 @@ export function migrationWait(
   isLost: (id: number) => boolean,
 ): Condition | undefined {
   if (state !== 'migrating' || migration === undefined) return undefined;
-  const { percent = null, words: detail = '' } = progress ?? {};
-  const details = [percent === null ? '' : `${Math.floor(percent)} %`, detail].filter((part) => part !== '');
-  const absent = [owner, migration.to].find(isLost);
+    const absent = [owner, migration.to].find(isLost);
   return condition('migration.running', {
     service: id,
     from: nodeName(owner),
     to: nodeName(migration.to),
-    progress: details.join(', '),
+    progress: progressText(progress),
     isCanceled: migration.canceled !== undefined,
     ...(absent !== undefined && { absent: nodeName(absent) }),
     since,

@@ -135,7 +135,7 @@ function blockedPorts({ warnings = [] }: StartUpInput): readonly string[] {
 /** What a node does with the witness's vote. See keptDepartures in merge-view.ts. */
 function afterVote(missing: readonly NodeId[], input: StartUpInput): string {
   const { ledger, self, boot, config } = input;
-  const names = namesOf(missing, input);
+  const names = listOf(missing, input).join(', ');
   const isSameBoot = nodeRecord(ledger, self).incarnation?.boot === boot;
   const haveLeft = missing.every((id) => nodeRecord(ledger, id).standing === 'left');
   const isRefusing = ({ id, refusedFor = Infinity }: PeerView): boolean =>
@@ -181,7 +181,7 @@ function joinWait(holders: readonly NodeId[], input: StartUpInput): Condition {
   // Only the other nodes have a record of this node's latest fence, so only they can determine if it exceeded the
   // limit.
   return condition('fence.loop-suspected', {
-    node: namesOf([self], input),
+    node: nameOfNode(config.nodes, self),
     nodes,
     count: known,
     limit,
@@ -191,10 +191,6 @@ function joinWait(holders: readonly NodeId[], input: StartUpInput): Condition {
 
 function listOf(ids: readonly NodeId[], { config }: Pick<StartUpInput, 'config'>): readonly string[] {
   return ids.map((id) => nameOfNode(config.nodes, id));
-}
-
-function namesOf(ids: readonly NodeId[], input: Pick<StartUpInput, 'config'>): string {
-  return listOf(ids, input).join(', ');
 }
 
 /** The waits while no view is active. */

@@ -1,4 +1,5 @@
 /** The part of the status that `picket status --timing` shows. */
+import type { ClusterConfig } from '#src/config/model.ts';
 import type { TimingStatus } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { Quantiles } from '#src/membership/histogram.ts';
@@ -6,12 +7,7 @@ import type { LinkTiming } from '#src/membership/link-timing.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 export interface TimingInput {
-  readonly heartbeat: {
-    readonly links: readonly string[];
-    readonly keepalive: Millis;
-    readonly warntime: Millis;
-    readonly deadtime: Millis;
-  };
+  readonly heartbeat: ClusterConfig['heartbeat'];
   readonly links: readonly LinkTiming[];
   readonly traffic: { readonly longestPause: Millis; readonly failed: number };
   readonly nodeName: (id: NodeId) => string;
@@ -44,11 +40,6 @@ function precise(ms: Millis): Millis {
   return Math.round(ms * 100) / 100;
 }
 
-interface TimingProposal {
-  readonly warntime: Millis;
-  readonly deadtime: Millis;
-}
-
 /** The minimum number of heartbeats for a meaningful measurement. */
 const MIN_SAMPLES = 100;
 const SHORTEST_DEADTIME = 100;
@@ -63,7 +54,7 @@ export function proposeTiming(
   links: readonly LinkTiming[],
   keepalive: Millis,
   longestPause: Millis,
-): TimingProposal | undefined {
+): NonNullable<TimingStatus['proposal']> | undefined {
   const measured = links.filter(({ late }) => late.count >= MIN_SAMPLES);
   if (measured.length === 0) return undefined;
   const gap = keepalive + Math.max(longestPause, ...measured.map(({ late }) => late.max));

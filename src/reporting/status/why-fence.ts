@@ -26,15 +26,11 @@ interface FenceInput extends Observation {
   readonly configFile: string;
 }
 
-function lastFence(node: NodeId, { ledger }: Pick<FenceInput, 'ledger'>): FenceRecord | undefined {
-  return lastFenceOf(ledger, node)?.record;
-}
-
 /** The progress of fencing a lost node. */
 export function fenceProgress(node: NodeId, input: FenceInput): readonly string[] {
   const name = nameOf(node, input);
   const hasMethod = input.config.nodes.some(({ id, fence }) => id === node && fence.length > 0);
-  const fence = lastFence(node, input);
+  const fence = lastFenceOf(input.ledger, node)?.record;
   const hosts = observationsOf(node, input, fence !== undefined && isMute(fence));
   if (!hasMethod) return [`${name} has no fence method in cluster.xml`, ...hosts];
   if (fence === undefined) return [];
@@ -52,7 +48,7 @@ export function fenceRemedies(node: NodeId, input: FenceInput): readonly Advice[
   const sign = signOfLife(node, input);
   if (sign !== undefined && sign.wayOut.text !== '') return [advise`${name} is admitted when ${sign.wayOut}`];
   const methods = input.config.nodes.find(({ id }) => id === node)?.fence ?? [];
-  const run = lastFence(node, input);
+  const run = lastFenceOf(input.ledger, node)?.record;
   if (methods.length > 0 && (run?.attempts ?? 0) === 0) return [];
   const ownLinks = repairOwnLinks(input);
   const manual = alternatives(manualSteps(node, run, input));
@@ -68,7 +64,7 @@ export function fenceRemedies(node: NodeId, input: FenceInput): readonly Advice[
 
 /** The history of the node's last loss and its fence. */
 export function fenceFacts(node: NodeId, input: Pick<FenceInput, 'config' | 'ledger'>): Why['known'] {
-  const fence = lastFence(node, input);
+  const fence = lastFenceOf(input.ledger, node)?.record;
   const name = nameOf(node, input);
   const { standing, since, why: joined, before } = nodeRecord(input.ledger, node);
   const isBack = standing === 'member';

@@ -10,7 +10,7 @@ import { type Advice, advise } from '#src/conditions/advise.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { concerns } from '#src/conditions/full-catalog.ts';
 import { endingText, rejoinAdvice } from '#src/conditions/reported-remedies.ts';
-import type { Step } from '#src/conditions/step.ts';
+import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -40,10 +40,10 @@ export function whyNode(node: NodeConfig, input: WhyInput): Why {
   const waits = waitsOf(input.status);
   // These waits suggest a command that involves the node, for example after a reboot or too many fences.
   const own = waits.filter(({ steps }) => steps.some((step) => isAbout(step, node.name)));
-  const known = new Set(found.next.flatMap(({ steps }) => steps.map(lineOf)));
+  const known = new Set(found.next.flatMap(({ steps }) => steps.map(commandLine)));
   const others = waits.filter(
     (wait) =>
-      (own.includes(wait) && !wait.steps.every((step) => known.has(lineOf(step)))) ||
+      (own.includes(wait) && !wait.steps.every((step) => known.has(commandLine(step)))) ||
       (found.since !== null && isEvacuating(wait, node.name)),
   );
   // A member's warnings are already listed, and so are all blocked ports if the state is unknown.
@@ -194,8 +194,4 @@ function isEvacuating(wait: Condition, node: string): boolean {
 
 function isAbout({ command, on }: Step, node: string): boolean {
   return command.includes(node) || on === node;
-}
-
-function lineOf({ command }: Step): string {
-  return command.join(' ');
 }

@@ -339,18 +339,17 @@ function causeText(
 /** The history of a service in the ledger: operator commands, placement decisions and failures. */
 function serviceFacts(entry: ServiceEntry, input: WhyInput): Facts {
   const { told, frozenBy, frozen, choice, unsteady, failedOn, notTo = [], lastOwner, owner } = entry;
-  const by = (who: string): string => (who === '' ? 'an operator' : who);
   const facts: Why['known'][number][] = [];
-  if (told !== undefined) facts.push({ at: told.at, text: `${told.verb} requested by ${by(told.who)}` });
+  if (told !== undefined) facts.push({ at: told.at, text: `${told.verb} requested by ${operator(told)}` });
   const canceled = canceledMove(entry);
   if (canceled !== undefined)
-    facts.push({ at: canceled.at, text: canceledStop(entry) ?? `migration canceled by ${by(canceled.who)}` });
+    facts.push({ at: canceled.at, text: canceledStop(entry) ?? `migration canceled by ${operator(canceled)}` });
   if (entry.forcedOff !== undefined) {
     const { node, at, reason } = entry.forcedOff;
     facts.push({ at, text: `forcibly powered off on ${nameOf(node, input)}: ${reason}` });
   }
   if (frozen && frozenBy !== undefined)
-    facts.push({ at: frozenBy.at, text: `freeze requested by ${by(frozenBy.who)}` });
+    facts.push({ at: frozenBy.at, text: `freeze requested by ${operator(frozenBy)}` });
   if (choice !== undefined && choice.node === owner) facts.push(...choiceFacts(choice, input));
   if (unsteady !== undefined) {
     const times = unsteady.total > 1 ? ` (${unsteady.total} times in total)` : '';

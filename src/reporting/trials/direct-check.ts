@@ -65,9 +65,7 @@ export function createDirectCheck(
   const run: Commands['run'] = (command) => {
     if (command.file !== 'drbdadm') return ports.commands.run(command);
     if (clock.now() >= drbd.until) drbd = { until: clock.now() + DRBD_AGE, outcomes: new Map() };
-    const outcome = drbd.outcomes.get(command.args.join(' ')) ?? ports.commands.run(command);
-    drbd.outcomes.set(command.args.join(' '), outcome);
-    return outcome;
+    return drbd.outcomes.getOrInsertComputed(command.args.join(' '), () => ports.commands.run(command));
   };
 
   async function checkDirectly(

@@ -136,11 +136,9 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
   }
 
   function historyOf(guest: string): History {
-    const history = histories.get(guest) ?? {
+    return histories.getOrInsertComputed(guest, () => ({
       reproduced: lastTrials(ledger(), self)?.guests.find((one) => one.guest === guest)?.reproduced,
-    };
-    histories.set(guest, history);
-    return history;
+    }));
   }
 
   /** Undefined unless this node is the standby of the guest. */

@@ -39,5 +39,5 @@ function isWork(wait: Condition): boolean {
 
 /** The warnings and waits that are errors. */
 export function errorsOf(status: StatusDocument): readonly Condition[] {
-  return conditionsOf(status).filter((one) => one.kind !== 'state' && isError(one, status));
+  return conditionsOf(status).filter((one) => isError(one, status));
 }

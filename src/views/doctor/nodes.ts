@@ -20,11 +20,6 @@ import { clockTime } from '../../conditions/times.ts';
 import { asStep, type HealthyArea } from './finding.ts';
 import { drbdFindings, healthyDrbd, uncomparedFindings } from './storage.ts';
 
-interface NodeReport {
-  readonly node: string;
-  readonly look: MemberLook;
-}
-
 /** Enough space for the ledger and several days of events and logs. */
 const MIN_FREE_BYTES = 100 * 1024 ** 2;
 const SLOW_WRITE: Millis = 1_000;
@@ -113,9 +108,7 @@ function clockFindings(
 
 /** One line for each area. The caller omits the areas that have errors. */
 export function healthyNodeAreas({ nodes }: DoctorResult): readonly HealthyArea[] {
-  const reports = nodes.flatMap(({ node, look: diagnostics }): readonly NodeReport[] =>
-    diagnostics === null ? [] : [{ node, look: diagnostics }],
-  );
+  const reports = nodes.flatMap(({ node, look }) => (look === null ? [] : { node, look }));
   if (reports.length === 0) return [];
   const names = listed(reports.map(({ node }) => node));
   const since = reports.map(

@@ -4,7 +4,7 @@ import type { Finding } from '#src/conditions/findings.ts';
 import { listed, mentions } from '#src/conditions/format.ts';
 import { conditionText } from '#src/conditions/step.ts';
 import { since as sinceText } from '../../conditions/times.ts';
-import { columns, type OutputStyle } from '../columns.ts';
+import { columns, type OutputStyle, type Labeled, labeled } from '../columns.ts';
 import { oncePerGuestFault } from './causes.ts';
 import { lineOf, type Report } from './finding.ts';
 
@@ -24,18 +24,11 @@ export function reportText(
     ];
   });
   for (const { text, remedies, procedure = [] } of notes) {
-    const fixes = remedies.map((one, index) => [
-      { text: index === 0 ? 'fix:' : 'or:', paint: palette.dim },
-      { text: one },
-    ]);
+    const fixes = remedies.map((one, index): Labeled => [index === 0 ? 'fix:' : 'or:', one]);
+    const steps = procedure.map((step, index): Labeled => [`${index + 1}.`, step]);
     lines.push(
-      ...columns([[{ text: 'note', paint: palette.careful }, { text }]], width, 0),
-      ...columns(fixes, width, 4),
-      ...columns(
-        procedure.map((step, index) => [{ text: `${index + 1}.`, paint: palette.dim }, { text: step }]),
-        width,
-        4,
-      ),
+      ...columns(labeled([['note', text]], palette.careful), width, 0),
+      ...[fixes, steps].flatMap((one) => columns(labeled(one, palette.dim), width, 4)),
     );
   }
   const rows = well.map(({ area, text }) => [{ text: `${area}:`, paint: palette.good }, { text }]);

@@ -3,7 +3,7 @@ import type { BackupsStatus, GuestBackupStatus, StatusDocument } from '#src/api/
 import { duration } from '#src/base/elapsed-time.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { firstOf } from '#src/conditions/format.ts';
-import type { Cell, Palette } from '../columns.ts';
+import { type Cell, type Palette, type Table, titled } from '../columns.ts';
 
 /** The clocks of the nodes may differ slightly. */
 const SKEW: Millis = 60_000;
@@ -36,9 +36,8 @@ export function backupsLine({ backups, at }: StatusDocument): string | undefined
     .join('; ');
 }
 
-export function backupRows({ backups, at }: StatusDocument, palette: Palette): readonly (readonly Cell[])[] {
-  if (backups === undefined || backups.guests.length === 0) return [];
-  const head = ['Guest', 'Last good', 'Target', 'Details'].map((text) => ({ text, paint: palette.dim }));
+export function backupRows({ backups, at }: StatusDocument, palette: Palette): Table {
+  if (backups === undefined) return [];
   const rows = backups.guests.map((one): readonly Cell[] => {
     const { guest, running, lastGood, lastFailure } = one;
     const details = running
@@ -53,7 +52,7 @@ export function backupRows({ backups, at }: StatusDocument, palette: Palette): r
       { text: details },
     ];
   });
-  return [head, ...rows];
+  return titled(['Guest', 'Last good', 'Target', 'Details'], rows, palette);
 }
 
 /** The age of the last good backup. Only a schedule determines whether that age is acceptable. */

@@ -7,19 +7,17 @@ import { by, listed } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { since } from '../../conditions/times.ts';
-import type { Cell, Palette } from '../columns.ts';
+import { type Cell, type Palette, type Table, titled } from '../columns.ts';
 import { conditionsOf } from '../conditions.ts';
 
-type Rows = readonly (readonly Cell[])[];
-
 /** Whether each node can be fenced now; empty if the daemon does not report that. */
-export function fencingRows(status: StatusDocument, palette: Palette): Rows {
-  const rows = status.nodes.flatMap(({ name, fencing }): Rows => {
+export function fencingRows(status: StatusDocument, palette: Palette): Table {
+  const rows = status.nodes.flatMap(({ name, fencing }): Table => {
     if (fencing === undefined) return [];
     const armed = { text: fencing.armed, paint: palette[ARMED_COLORS[fencing.armed]] };
     return [[{ text: name }, armed, { text: proven(fencing, status.at) }, { text: fencing.why }]];
   });
-  return rows.length === 0 ? [] : [head(['Node', 'Armed', 'Verified', 'Why'], palette), ...rows];
+  return titled(['Node', 'Armed', 'Verified', 'Why'], rows, palette);
 }
 
 /** `all nodes can be fenced, last verified ...`; undefined unless every relevant node is known to be fenceable. */
@@ -52,11 +50,11 @@ export function toBeFenced({ nodes, view, node }: StatusDocument): readonly Node
 }
 
 /** One row for each node that cannot be fenced now. The reason is omitted if a warning above already shows it. */
-export function unarmed(status: StatusDocument, palette: Palette): Rows {
+export function unarmed(status: StatusDocument, palette: Palette): Table {
   const warned = new Set(
     conditionsOf(status).flatMap((one) => (hasCode(one, 'fence.device-failed') ? [one.node] : [])),
   );
-  return toBeFenced(status).flatMap(({ name, standing, fencing }): Rows => {
+  return toBeFenced(status).flatMap(({ name, standing, fencing }): Table => {
     if (fencing === undefined || fencing.armed === 'yes') return [];
     // For a lost node, the wait for its fence has more detail.
     const why = warned.has(name) || standing === 'lost' ? 'see above' : fencing.why;
@@ -80,8 +78,7 @@ export function lastFence({ fences, at }: StatusDocument): string | undefined {
 }
 
 /** `fences` is sorted newest first. */
-export function fenceRows(status: StatusDocument, fences: readonly FenceStatus[], palette: Palette): Rows {
-  if (fences.length === 0) return [];
+export function fenceRows(status: StatusDocument, fences: readonly FenceStatus[], palette: Palette): Table {
   const rows = fences.map((fence): readonly Cell[] => [
     { text: fence.node },
     { text: fence.state, paint: palette[FENCE_COLORS[fence.state]] },
@@ -90,11 +87,7 @@ export function fenceRows(status: StatusDocument, fences: readonly FenceStatus[]
     { text: methodOf(fence) },
     { text: fenceWhy(fence) },
   ]);
-  return [head(['Node', 'Result', 'Since', 'By', 'Method', 'Why'], palette), ...rows];
-}
-
-function head(titles: readonly string[], palette: Palette): readonly Cell[] {
-  return titles.map((text) => ({ text, paint: palette.dim }));
+  return titled(['Node', 'Result', 'Since', 'By', 'Method', 'Why'], rows, palette);
 }
 
 function methodOf({ method, device = '' }: FenceStatus): string {

@@ -2,13 +2,12 @@
 
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { since } from '../../conditions/times.ts';
-import type { Cell, Palette } from '../columns.ts';
+import { type Cell, type Palette, type Table, titled } from '../columns.ts';
 
 export function lockspaceRows(
   { lockspaces = [], at }: StatusDocument,
   palette: Palette,
-): readonly (readonly Cell[])[] {
-  if (lockspaces.length === 0) return [];
+): Table {
   const allRunning = lockspaces.every(({ state }) => state === 'running');
   const head = ['Lockspace', 'State', 'Nodes', ...(allRunning ? [] : ['Since', 'Why'])];
   const rows = lockspaces.map((one): readonly Cell[] => [
@@ -17,7 +16,7 @@ export function lockspaceRows(
     { text: one.nodes.join(', ') || '-' },
     ...(allRunning ? [] : [{ text: since(one.since, at) }, { text: one.why }]),
   ]);
-  return [head.map((text) => ({ text, paint: palette.dim })), ...rows];
+  return titled(head, rows, palette);
 }
 
 /** `2 running (images, lvm_vg0)`; undefined if there are no lockspaces or one is blocked. */

@@ -5,7 +5,7 @@ import { by } from '#src/conditions/format.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
 import { offlineReason, stateSince } from '#src/views/derived/redundancy.ts';
 import { since } from '../../conditions/times.ts';
-import type { Cell, Paint, Palette } from '../columns.ts';
+import { type Cell, type Paint, type Palette, type Table, titled } from '../columns.ts';
 import { conditionsOf } from '../conditions.ts';
 
 const NEVER_SEEN = 'never seen';
@@ -28,7 +28,7 @@ function isHealthy(node: NodeStatus): boolean {
 }
 
 /** Returns one sentence for each node. Link problems that a warning already explains are shown without a reason. */
-export function nodeSentences(status: StatusDocument, palette: Palette): readonly (readonly Cell[])[] {
+export function nodeSentences(status: StatusDocument, palette: Palette): Table {
   const explained = conditionsOf(status).flatMap(({ link }) => link ?? []);
   // A link has two ends, so "all links up" on one member would contradict a link that is down on another.
   const isLinkDown = status.nodes.some(
@@ -91,9 +91,7 @@ function byReason(links: readonly (readonly [name: string, reason: string])[]): 
   );
 }
 
-export function nodeRows(status: StatusDocument, palette: Palette): readonly (readonly Cell[])[] {
-  if (status.nodes.length === 0) return [];
-  const head = ['Node', 'State', 'Since', 'Links', 'Why'].map((text) => ({ text, paint: palette.dim }));
+export function nodeRows(status: StatusDocument, palette: Palette): Table {
   const rows = withoutDeafLinks(status.nodes).map((node): readonly Cell[] => [
     { text: nameText(node) },
     status.view === null
@@ -106,7 +104,7 @@ export function nodeRows(status: StatusDocument, palette: Palette): readonly (re
     },
     { text: nodeWhy(node) },
   ]);
-  return [head, ...rows];
+  return titled(['Node', 'State', 'Since', 'Links', 'Why'], rows, palette);
 }
 
 function nameText({ name, local }: NodeStatus): string {
@@ -174,7 +172,7 @@ function linkReasons({ links: all, local }: NodeStatus): readonly string[] {
   return byReason(all.filter(({ up }) => !up).map((link) => [link.name, linkReason(link, local)]));
 }
 
-function linkReason(link: NodeStatus['links'][number], isLocal: boolean): string {
+export function linkReason(link: NodeStatus['links'][number], isLocal: boolean): string {
   const { silentFor, reason } = link;
   if (isLocal) return reason;
   const silent = silentFor === null ? 'no heartbeat received yet' : `no heartbeat for ${duration(silentFor)}`;

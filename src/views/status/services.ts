@@ -8,21 +8,21 @@ import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { serviceStates } from '#src/views/derived/services.ts';
 import { since } from '../../conditions/times.ts';
-import type { Cell, Paint, Palette } from '../columns.ts';
+import { type Cell, type Paint, type Palette, type Table, titled } from '../columns.ts';
 
 /** With more services than this, only those that need attention are listed. */
 const FEW = 8;
 /** The maximum number of services to list in that case. */
 const LISTED = 8;
 
-export function serviceRows(status: StatusDocument, palette: Palette): readonly (readonly Cell[])[] {
+export function serviceRows(status: StatusDocument, palette: Palette): Table {
   return rowsOf(assess(status), status, palette);
 }
 
 export interface ServiceSummary {
   /** The number of services in each state on each node; empty if all services are listed. */
   readonly perNode: string;
-  readonly rows: readonly (readonly Cell[])[];
+  readonly rows: Table;
   /** The number of services that need attention but are not in `rows`. */
   readonly unlisted: number;
 }
@@ -68,10 +68,8 @@ function rowsOf(
   all: readonly Assessment[],
   status: StatusDocument,
   palette: Palette,
-): readonly (readonly Cell[])[] {
-  if (all.length === 0) return [];
+): Table {
   const isSpared = status.conditions?.some(({ code }) => code === 'fence.spared');
-  const head = ['Service', 'State', 'Owner', 'Since', 'Why'].map((text) => ({ text, paint: palette.dim }));
   const rows = all
     .toSorted((a, b) => a.urgency - b.urgency)
     .map(({ service, orphaned, urgency, explained }): readonly Cell[] => {
@@ -94,7 +92,7 @@ function rowsOf(
         { text: explained === true ? '' : why },
       ];
     });
-  return [head, ...rows];
+  return titled(['Service', 'State', 'Owner', 'Since', 'Why'], rows, palette);
 }
 
 /** Number of services in each state, the most frequent state first. */
@@ -173,7 +171,7 @@ function whyText(service: ServiceStatus, urgency: Urgency): string {
   const isRepairable = parts.length > 0 && parts.every(({ state }) => state === 'stopped');
   const down = `${parts.map(partText).join(', ')}${isRepairable ? `; run: ${commandFor('repair', service)}` : ''}`;
   const failed = (service.notTo ?? []).map(({ node, why: text }) => `could not migrate to ${node}: ${text}`);
-  return [down, migrationProgress(service), why, ...failed, restarts]
+  return [down, progressText(service.migration), why, ...failed, restarts]
     .filter((part) => part !== '')
     .join('; ');
 }
@@ -183,7 +181,7 @@ function commandFor(verb: string, { id }: ServiceStatus): string {
 }
 
 /** Progress of a migration: `43 %, 1.2 GiB left`. */
-function migrationProgress({ migration }: ServiceStatus): string {
+export function progressText(migration: { readonly percent: number | null; readonly words: string } | undefined): string {
   const { percent = null, words: text = '' } = migration ?? {};
   return [percent === null ? '' : `${Math.floor(percent)} %`, text].filter((part) => part !== '').join(', ');
 }

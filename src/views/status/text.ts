@@ -9,7 +9,7 @@ import type { Step } from '#src/conditions/step.ts';
 import { aftermath, failoverLine, isAway } from '#src/views/derived/failover.ts';
 import { redundancy } from '#src/views/derived/redundancy.ts';
 import { clockTime } from '../../conditions/times.ts';
-import { type Cell, columns, type OutputStyle, wrap } from '../columns.ts';
+import { type Cell, columns, type OutputStyle, wrap, type Table, type Labeled, labeled } from '../columns.ts';
 import { conditionsOf } from '../conditions.ts';
 import { backupRows, backupsLine } from './backups.ts';
 import { fenceRows, fencingRows, healthyFencingLine, lastFence, unarmed } from './fencing.ts';
@@ -47,12 +47,9 @@ export function statusText(status: StatusDocument, style: OutputStyle): string {
 
 function wholeTables(status: StatusDocument, style: OutputStyle): readonly Section[] {
   const { palette, width } = style;
-  const versions = mixedVersions(status);
   return [
     table('Nodes', nodeRows(status, palette), style),
-    versions === undefined
-      ? []
-      : columns([[{ text: 'Versions:', paint: palette.heading }, { text: versions }]], width, 0),
+    columns(labeled([['Versions:', mixedVersions(status)]], palette.heading), width, 0),
     table('Fencing', fencingRows(status, palette), style),
     table('Lockspaces', lockspaceRows(status, palette), style),
     table(serviceTitle(status), serviceRows(status, palette), style),
@@ -71,33 +68,23 @@ function shortTables(status: StatusDocument, style: OutputStyle): readonly Secti
   const balance =
     status.rebalance &&
     advise`${status.rebalance.node} runs all services. To spread the guests by live migration, run: ${picket('rebalance')}`;
-  const healthy: readonly (readonly [string, string | undefined, (readonly Step[] | undefined)?])[] = [
-    ['Nodes', nodes],
-    ['Versions', mixedVersions(status)],
-    ['Fencing', fencing],
-    ['Lockspaces', lockspaces],
-    ['Backups', backupsLine(status)],
-    ['Last failover', isAway(status) ? undefined : failoverLine(status)],
-    ['Recovery', after?.text, after?.steps],
-    ['Balance', balance?.text, balance?.steps],
-    ['Last fence', lastFence(status)],
+  const healthy: readonly Labeled[] = [
+    ['Nodes:', nodes],
+    ['Versions:', mixedVersions(status)],
+    ['Fencing:', fencing],
+    ['Lockspaces:', lockspaces],
+    ['Backups:', backupsLine(status)],
+    ['Last failover:', isAway(status) ? undefined : failoverLine(status)],
+    ['Recovery:', after?.text, after?.steps],
+    ['Balance:', balance?.text, balance?.steps],
+    ['Last fence:', lastFence(status)],
   ];
-  const lines = healthy.flatMap(([title, text = '', steps]): readonly (readonly Cell[])[] =>
-    text === ''
-      ? []
-      : [
-          [
-            { text: `${title}:`, paint: palette.heading },
-            { text, steps },
-          ],
-        ],
-  );
   return [
     services(status, style),
     nodes === undefined ? table('Nodes', nodeSentences(status, palette), style) : [],
     fencing === undefined ? table('Fencing', unarmed(status, palette), style) : [],
     lockspaces === undefined ? table('Lockspaces', lockspaceRows(status, palette), style) : [],
-    columns(lines, width, 0),
+    columns(labeled(healthy, palette.heading), width, 0),
   ];
 }
 
@@ -190,7 +177,7 @@ function serviceTitle(status: StatusDocument): string {
 
 function table(
   title: string,
-  rows: readonly (readonly Cell[])[],
+  rows: Table,
   { palette, width }: OutputStyle,
 ): readonly string[] {
   return rows.length === 0 ? [] : [palette.heading(title), ...columns(rows, width, 2)];

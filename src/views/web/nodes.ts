@@ -3,7 +3,7 @@ import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { duration } from '#src/base/elapsed-time.ts';
 import type { ClusterConfig, FenceDevice } from '#src/config/model.ts';
 import { ARMED, fencingRows, toBeFenced } from '#src/views/status/fencing.ts';
-import { nodeRows, withoutDeafLinks } from '#src/views/status/nodes.ts';
+import { linkReason, nodeRows, withoutDeafLinks } from '#src/views/status/nodes.ts';
 import { nodeBuild } from '#src/views/status/versions.ts';
 import { memoryOf } from './memory.ts';
 import type { NodeView, ReplicaView } from './model.ts';
@@ -48,14 +48,9 @@ export function nodesOf(
 }
 
 function linksOf({ links, local }: NodeStatus): NodeView['links'] {
-  return links.map(({ name, address, up, silentFor, reason, silent: isSilent }) => {
-    const silent =
-      silentFor === null ? 'no heartbeat received yet' : `no heartbeat for ${duration(silentFor)}`;
-    const state = up
-      ? local
-        ? ''
-        : 'up'
-      : [isSilent && !local ? '' : reason, local ? '' : silent].filter((one) => one !== '').join(', ');
+  return links.map((link) => {
+    const { name, address, up } = link;
+    const state = up ? (local ? '' : 'up') : linkReason(link, local);
     return { name, up, text: [address, state].filter((one) => one !== '').join(': ') };
   });
 }

@@ -3,7 +3,7 @@ import { oneLine } from '#src/base/safe-text.ts';
 import type { Paint, Palette, Cell as Printed } from '#src/views/columns.ts';
 import type { Cell, Table, Tone } from './model.ts';
 
-/** Each color gets a distinct function, so that toneOf can identify it. */
+/** Each color gets a distinct function, so that cellOf can identify it. */
 const brush = (): Paint => (text) => text;
 
 export const TONES: Palette = {
@@ -15,27 +15,13 @@ export const TONES: Palette = {
 };
 
 export function cellOf({ text, paint }: Printed): Cell {
-  return { text: oneLine(text), tone: toneOf(paint) };
+  const tone = (['good', 'bad', 'careful', 'dim'] as const).find((one) => TONES[one] === paint);
+  return { text: oneLine(text), tone: tone ?? 'plain' };
 }
 
 /** The first row holds the column titles. */
 export function tableOf([head = [], ...rows]: readonly (readonly Printed[])[]): Table {
   return { head: head.map(({ text }) => text), rows: rows.map((row) => row.map(cellOf)) };
-}
-
-function toneOf(paint: Paint | undefined): Tone {
-  switch (paint) {
-    case TONES.good:
-      return 'good';
-    case TONES.bad:
-      return 'bad';
-    case TONES.careful:
-      return 'careful';
-    case TONES.dim:
-      return 'dim';
-    default:
-      return 'plain';
-  }
 }
 
 const WORST_FIRST: readonly Tone[] = ['bad', 'careful', 'dim', 'plain', 'good'];

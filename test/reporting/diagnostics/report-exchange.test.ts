@@ -26,11 +26,11 @@ interface Bench {
 function bench(gather: GatherReport | undefined, ask: (argument: object) => Promise<unknown>): Bench {
   const clock = manualClock();
   const handler: ReportExchange = createReportExchange({
-    node: { ...(gather && { gatherReport: gather }) },
+    gatherReport: gather,
     config: () => ({ nodes: NODES }),
     rpc: () => ({
       ask: (to: number, _name: unknown, request: ReportRequest) =>
-        to === 1 ? handler.answer(request) : ask(request),
+        to === 1 ? handler.report(request) : ask(request),
     }),
     clock,
   } as unknown as ReportExchangeDeps);
@@ -54,20 +54,20 @@ test('a part is unchanged after its pieces are reassembled', async () => {
 test('a node collects one part at a time, and discards a part that is not fetched', async () => {
   const gathered = Promise.withResolvers<Uint8Array>();
   const { handler, wait } = bench(() => gathered.promise, unreachable);
-  const first = handler.answer(SPAN);
+  const first = handler.report(SPAN);
   const busy = { problem: expect.stringContaining('another report') };
   const other = { from: 1, to: 3 };
-  expect(await handler.answer(other)).toEqual(busy);
-  const again = handler.answer(SPAN);
+  expect(await handler.report(other)).toEqual(busy);
+  const again = handler.report(SPAN);
   gathered.resolve(Buffer.from('x'));
   expect(await first).toEqual({ part: 1, pieces: 1 });
   expect(await again).toEqual({ part: 1, pieces: 1 });
-  expect(await handler.answer(other)).toEqual(busy);
+  expect(await handler.report(other)).toEqual(busy);
   wait();
-  expect(await handler.answer({ part: 1, piece: 0 })).toHaveProperty('problem');
-  expect(await handler.answer(SPAN)).toEqual({ part: 2, pieces: 1 });
-  await handler.answer({ part: 2, piece: 0 });
-  expect(await handler.answer(SPAN)).toEqual({ part: 3, pieces: 1 });
+  expect(await handler.report({ part: 1, piece: 0 })).toHaveProperty('problem');
+  expect(await handler.report(SPAN)).toEqual({ part: 2, pieces: 1 });
+  await handler.report({ part: 2, piece: 0 });
+  expect(await handler.report(SPAN)).toEqual({ part: 3, pieces: 1 });
 });
 
 test('a request is repeated if the view ended while it was in progress', async () => {

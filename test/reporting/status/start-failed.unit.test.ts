@@ -18,7 +18,7 @@ test.each([
     elsewhere: 'node2',
     now: 0,
     entry: () => entry('stopped', { failedOn: [{ node: 1, at: 0, why: 'vm:a: No such file' }] }),
-    unplaced: () => undefined,
+    delay: () => ({}),
     hostFault: () => found,
   });
   expect(waits).toMatchObject([{ code: 'service.start-failed', cause }]);

@@ -36,11 +36,13 @@ const CALM: StatusInput = {
   ledger: ledgerOf(record('node:1', nodeEntry('member')), record('node:2', nodeEntry('member'))),
   peers: [],
   startUp: { decision: { kind: 'nothing' }, since: NOW - 5_000 },
-  unplaced: () => undefined,
   devices: { faults: [], wasChecked: () => true },
   warnings: [],
 };
 const status = (input: Partial<StatusInput>) => buildStatus({ ...CALM, ...input });
+const unplaced = (why: string): Partial<StatusInput> => ({
+  placement: { delays: new Map([['service:web', { unplaced: why, stop: undefined }]]), left: new Map() },
+});
 const waits = (input: Partial<StatusInput>) => status(input).waits;
 
 test('a healthy cluster has no waits', () => {
@@ -183,7 +185,7 @@ describe('a lost node', () => {
   });
 
   test('is waited for while it is fenced, without a suggestion to confirm it down', () => {
-    const [wait, ...others] = waits({ ledger: lost({}), unplaced: () => 'node2 is lost' });
+    const [wait, ...others] = waits({ ledger: lost({}), ...unplaced('node2 is lost') });
     expect(wait).toMatchObject({
       since: NOW,
       until: null,
@@ -232,7 +234,7 @@ describe('a lost node', () => {
 
 test('a service that no node can run is shown with the reasons', () => {
   const ledger = ledgerOf(...CALM.ledger.values(), record('service:web', entry('stopped')));
-  expect(waits({ ledger, unplaced: () => 'node1: not eligible' })).toMatchObject([
+  expect(waits({ ledger, ...unplaced('node1: not eligible') })).toMatchObject([
     { what: 'no node can run service:web: node1: not eligible', since: NOW },
   ]);
 });
