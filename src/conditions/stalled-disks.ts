@@ -1,10 +1,11 @@
 /** The texts of the warnings about a data disk that hangs or is extremely slow. */
-import type { Wording } from './types.ts';
+
 import type { Millis } from '#src/base/ports.ts';
 import { type Advice, advise } from './advise.ts';
 import { firstOf } from './format.ts';
 import { picket } from './picket.ts';
 import { abandonCopies } from './remedies.ts';
+import type { Wording } from './types.ts';
 
 interface StalledDisk {
   readonly node: string;
@@ -48,7 +49,11 @@ function overrides({ node, lacksData, unfenceable }: HungDisk, on: string): read
   ];
 }
 
-export function slowDisk({ node, disks, isDetached }: StalledDisk & { readonly isDetached: boolean }): Wording {
+export function slowDisk({
+  node,
+  disks,
+  isDetached,
+}: StalledDisk & { readonly isDetached: boolean }): Wording {
   const state = isDetached
     ? 'was detached from DRBD because it was extremely slow'
     : 'is extremely slow, which delays the writes on both nodes';

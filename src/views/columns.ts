@@ -40,7 +40,12 @@ export function titled(titles: readonly string[], rows: Table, { dim }: Palette)
 
 /** Omits the lines without a text. */
 export function labeled(lines: readonly Labeled[], paint: Paint): Table {
-  return lines.filter(([, text]) => text).map(([label, text = '', steps]) => [{ text: label, paint }, { text, steps }]);
+  return lines
+    .filter(([, text]) => text)
+    .map(([label, text = '', steps]) => [
+      { text: label, paint },
+      { text, steps },
+    ]);
 }
 
 export type Labeled = readonly [label: string, text: string | undefined, steps?: readonly Step[] | undefined];

@@ -37,7 +37,10 @@ export interface World {
   readonly config: ClusterConfig;
   readonly dice: Dice;
   readonly network: Network;
-  readonly bridges: Pick<Bridges, 'setFiltering' | 'setUplinks' | 'setReadable' | 'override' | 'reaches' | 'restart'>;
+  readonly bridges: Pick<
+    Bridges,
+    'setFiltering' | 'setUplinks' | 'setReadable' | 'override' | 'reaches' | 'restart'
+  >;
   readonly power: PowerWorld;
   readonly services: TestServices;
   readonly drbd: TestDrbd;

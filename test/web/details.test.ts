@@ -113,7 +113,7 @@ test('a service that should be running and is not is red', () => {
 
 const EVENTS = [
   { name: 'node.lost', node: 'node1', message: 'node1 stopped responding' },
-  { name: 'service.starting', node: 'node2', service: 'vm:a', message: 'vm:a is starting' },
+  { parts: {}, name: 'service.starting', node: 'node2', service: 'vm:a', message: 'vm:a is starting' },
   { name: 'service.started', node: 'node2', service: 'vm:a', message: 'vm:a is started' },
 ].map((event, index) => ({ ...event, sequence: index + 1, at: NOW + index * 1_000, failover: '2-1' }));
 

@@ -1,5 +1,5 @@
 /** Selects the guests' disks that this node may read now, and groups them by their storage. */
-import { isWithin, type Mount, readMounts } from '#src/agents/mapped/mount-table.ts';
+import { isWithin, type Mount, mountOf, readMounts } from '#src/agents/mapped/mount-table.ts';
 import { isOwnStorage } from '#src/base/own-storage.ts';
 import type { Files } from '#src/base/ports.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
@@ -124,10 +124,7 @@ function placeOf(
   const isOn = (device: string): boolean => [...keys, ...underlying].some((key) => key.startsWith(device));
   if (isOn(OPTICAL_DRIVE) || (isOn(DRBD_DEVICE) && !isPrimary)) return undefined;
   if (isOn('device ')) return { key: path, name: path, isBlock: true, path };
-  const mount = mounts
-    .filter((one) => isWithin(one.path, real))
-    .toSorted((a, b) => a.path.length - b.path.length)
-    .at(-1);
+  const mount = mountOf(mounts, real);
   // The path may lead through a symbolic link to any other file system.
   if (mount === undefined || (resolved === undefined && mount.path === '/')) {
     const directory = real.slice(0, real.lastIndexOf('/')) || '/';

@@ -22,7 +22,7 @@ import {
 import { askDistribution } from '../ask-outcome.ts';
 import { isActive, unitStates } from '../other-units.ts';
 import { dataComplaints } from './data-check.ts';
-import { definitionsHere } from './definitions-here.ts';
+import { type DefinitionsHere, definitionsHere } from './definitions-here.ts';
 import { fencingComplaints, HANDLERS } from './fencing-check.ts';
 import { hostComplaints } from './hosts-check.ts';
 import { groupComplaints, lvmComplaints } from './lvm-check.ts';
@@ -57,7 +57,7 @@ export async function drbdFindings(
   const kept = wanted.filter((one): one is Kept => one.use !== undefined);
   const [here, read] = await Promise.all([
     listResources(ports),
-    kept.length === 0 ? undefined : readDefinitions(ports),
+    kept.length === 0 ? undefined : definitionsHere(ports),
   ]);
   const missing = wanted
     .filter(({ use, name }) => use === undefined && here?.includes(name) === false)
@@ -74,7 +74,7 @@ async function keptFindings(
   ports: AskPorts,
   kept: readonly Kept[],
   here: readonly string[] | undefined,
-  { definitions, complaints }: ReadDefinitions,
+  { definitions, exit }: DefinitionsHere,
 ): Promise<readonly UnmetRequirement[]> {
   const names = kept.map(({ name }) => name);
   const used = kept.flatMap(({ name, use }) => {
@@ -84,6 +84,7 @@ async function keptFindings(
   const isAlone = here?.every((name) => names.includes(name)) === true;
   const [addresses = '', ...ofHost] = await Promise.all([
     ask(ports, 'ip', LIST_ADDRESSES),
+    exit && !definitions ? whyUnread(ports, exit.code, exit.stderr) : [],
     handlerComplaints(ports, used),
     lvmHere(ports, used, isAlone),
     interferenceComplaints(ports, names, isAlone),
@@ -96,7 +97,7 @@ async function keptFindings(
   return kept.flatMap((one, index) =>
     [
       ...(byResource.get(one.name) ?? []).map(({ complaint }) => complaint),
-      ...(index === 0 ? [...complaints, ...ofHost.flat()] : []),
+      ...(index === 0 ? ofHost.flat() : []),
     ].map((complaint) => ({ wanted: one, ...complaint })),
   );
 }
@@ -238,21 +239,6 @@ async function lvmHere(
 async function listResources(ports: AskPorts): Promise<readonly string[] | undefined> {
   const output = await askAsRoot(ports, 'drbdadm', ['sh-resources']);
   return output?.split(/\s+/).filter((name) => name !== '');
-}
-
-export interface ReadDefinitions {
-  /** All defined resources, including those of other hosts; undefined if drbdadm failed. */
-  readonly definitions: readonly DrbdDefinition[] | undefined;
-  /** Why drbdadm failed; empty if it did not respond at all. */
-  readonly complaints: readonly Complaint[];
-}
-
-async function readDefinitions(ports: AskPorts): Promise<ReadDefinitions> {
-  const { definitions, exit } = await definitionsHere(ports);
-  return {
-    definitions,
-    complaints: exit && !definitions ? [await whyUnread(ports, exit.code, exit.stderr)] : [],
-  };
 }
 
 async function whyUnread(ports: AskPorts, code: number, stderr: string): Promise<Complaint> {

@@ -135,7 +135,13 @@ export function createNotifier(deps: NotifierDeps): Notifier {
   }
 
   function receiverOf(config: NotifyConfig): Receiver {
-    return receivers.getOrInsert(JSON.stringify(config), { config, queue: [], dropped: 0, busy: false, problem: undefined });
+    return receivers.getOrInsert(JSON.stringify(config), {
+      config,
+      queue: [],
+      dropped: 0,
+      busy: false,
+      problem: undefined,
+    });
   }
 
   function enqueue({ event, scope, isCoordinator }: Parameters<Notifier['event']>[0]): void {

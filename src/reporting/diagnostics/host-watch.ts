@@ -281,20 +281,20 @@ export function createHostWatch(deps: PartContext): HostWatch {
 
   return {
     part: {
-    poll,
-    stop() {
-      isStopped = true;
+      poll,
+      stop() {
+        isStopped = true;
+      },
+      start() {
+        // A simulated host has nothing to inspect.
+        if (deps.inspectHost !== undefined) begin();
+      },
+      reloaded() {
+        isReloaded = true;
+      },
+      warnings: () => own.flatMap((one) => one.conditions()),
+      localWarnings: peers.conditions,
     },
-    start() {
-      // A simulated host has nothing to inspect.
-      if (deps.inspectHost !== undefined) begin();
-    },
-    reloaded() {
- isReloaded = true;
-},
- warnings: () => own.flatMap((one) => one.conditions()),
- localWarnings: peers.conditions,
-},
     system,
     key,
     drbd,

@@ -3,10 +3,8 @@
  * and a command in a login shell has a different environment.
  */
 
-import type { Methods } from '#src/cluster/reporter/contract.ts';
-import type { HandlersOf } from '#src/api/operations.ts';
 import type { TestDelivery } from '#src/api/types/notify.ts';
-import type { ArgumentOf, ReplyOf } from '#src/cluster/base/calls.ts';
+import type { Methods } from '#src/cluster/reporter/contract.ts';
 import { shownDestination } from '#src/config/alert-targets.ts';
 import { targetsOf } from '#src/config/alerts.ts';
 import type { Alert } from '#src/reporting/alerts/alert.ts';
@@ -15,7 +13,13 @@ import type { Delivery } from '#src/reporting/alerts/channels/transport.ts';
 import { type Notification, sendNotification, shownTarget } from '#src/reporting/alerts/notifier.ts';
 import type { PartContext } from '../part.ts';
 
-export function createNotifyTest({ config, self, nodeName, ports, rpc }: PartContext): Pick<Methods<'diagnostics'>, 'notifyTest' | 'notify-test'> {
+export function createNotifyTest({
+  config,
+  self,
+  nodeName,
+  ports,
+  rpc,
+}: PartContext): Pick<Methods<'diagnostics'>, 'notifyTest' | 'notify-test'> {
   return {
     async notifyTest(request) {
       const nodes = config().nodes.map(async ({ id, name }) => {

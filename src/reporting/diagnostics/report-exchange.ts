@@ -4,9 +4,7 @@
  */
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { ReportAnswer, ReportRequest } from '#src/api/types/report.ts';
-import { type Cancel, type Clock, type Millis, pause } from '#src/base/ports.ts';
-import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
+import { type Cancel, type Millis, pause } from '#src/base/ports.ts';
 import type { PartContext } from '../part.ts';
 
 export type ReportExchangeDeps = Pick<PartContext, 'gatherReport' | 'config' | 'rpc' | 'clock'>;
@@ -79,7 +77,8 @@ export function createReportExchange(deps: ReportExchangeDeps): ReportExchange {
   }
 
   return {
-    report: async (request) => ('from' in request ? begin(request.from, request.to) : piece(request.part, request.piece)),
+    report: async (request) =>
+      'from' in request ? begin(request.from, request.to) : piece(request.part, request.piece),
     async ask(name, request) {
       const node = deps.config().nodes.find((one) => one.name === name)?.id;
       if (node === undefined) return { problem: 'it is not a member of the cluster' };

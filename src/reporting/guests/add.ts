@@ -77,7 +77,10 @@ export async function planGuest(
   const checked = allowed.filter(
     (node) => holders.includes(node) || command.without?.includes(node) !== true,
   );
-  const problems = report === undefined ? ['no node returned a report'] : [...errorsIn(report, checked), ...outsideDomain(report, allowed)];
+  const problems =
+    report === undefined
+      ? ['no node returned a report']
+      : [...errorsIn(report, checked), ...outsideDomain(report, allowed)];
   const edited = addGuest(current, edit(command));
   if ('problem' in edited) return refused(`cannot add the guest to cluster.xml: ${edited.problem}`);
   const shown = addGuest(maskSecrets(current, secretAttributes(deps.agents)), edit(command));

@@ -10,23 +10,21 @@ export function changedGuests(
   active: ClusterConfig,
   next: ClusterConfig,
 ): ReadonlyMap<string, readonly string[]> {
-  const changed = [...guestsOf(next)].flatMap(
-    ([guest, kept]) => {
-      // A guest with its own definition file does not have to be defined in any libvirt yet.
-      if ((kept.resource.attributes['xmlfile'] ?? kept.resource.attributes['path']) !== undefined) return [];
-      const storageIn = (config: ClusterConfig): unknown => [
-        guestsOf(config).get(guest)?.drbd,
-        providedFor(config, guest),
-      ];
-      const isSame = sameJson(storageIn(active), storageIn(next));
-      const nodes = active.nodes.filter(
-        ({ id }) =>
-          next.nodes.some((one) => one.id === id) &&
-          isEligible(next, guest, id) &&
-          !(isSame && isEligible(active, guest, id)),
-      );
-      return nodes.length === 0 ? [] : [[guest, nodes.map(({ name }) => name)] as const];
-    },
-  );
+  const changed = [...guestsOf(next)].flatMap(([guest, kept]) => {
+    // A guest with its own definition file does not have to be defined in any libvirt yet.
+    if ((kept.resource.attributes['xmlfile'] ?? kept.resource.attributes['path']) !== undefined) return [];
+    const storageIn = (config: ClusterConfig): unknown => [
+      guestsOf(config).get(guest)?.drbd,
+      providedFor(config, guest),
+    ];
+    const isSame = sameJson(storageIn(active), storageIn(next));
+    const nodes = active.nodes.filter(
+      ({ id }) =>
+        next.nodes.some((one) => one.id === id) &&
+        isEligible(next, guest, id) &&
+        !(isSame && isEligible(active, guest, id)),
+    );
+    return nodes.length === 0 ? [] : [[guest, nodes.map(({ name }) => name)] as const];
+  });
   return new Map(changed);
 }

@@ -27,7 +27,6 @@ import {
   serviceFields,
   yieldedIn,
 } from '#src/cluster/reporter/summary.ts';
-import type { Left } from '#src/cluster/services/drain.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { hasCode, textFields } from '#src/conditions/catalog.ts';
 import { condition } from '#src/conditions/full-catalog.ts';

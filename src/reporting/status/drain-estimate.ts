@@ -1,11 +1,11 @@
 /** The time that the migrations off a node in standby still need, as every member shows it. */
-import type { Observations } from '#src/cluster/reporter/view.ts';
+
 import type { MigrationEstimate, MigrationProgressStatus } from '#src/api/types/shared-status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import type { Left } from '#src/cluster/services/drain.ts';
+import type { Observations } from '#src/cluster/reporter/view.ts';
 import { estimateMigrations } from '#src/cluster/services/migration-estimate.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';

@@ -33,7 +33,8 @@ function nodeStatus(context: PartContext): StatusDocument {
   const { self, boot, state, clock, nodeName, use } = context;
   const { config, view, ledger, operations } = state;
   const observed = context.observe();
-  const { leavers, waits, watchdog, isContained, unbound, doubtSince, placement, degraded, lockspaces } = observed;
+  const { leavers, waits, watchdog, isContained, unbound, doubtSince, placement, degraded, lockspaces } =
+    observed;
   const { backups, warnings = [] } = use('backups', (part) => part.shown()) ?? {};
   const document = buildStatus({
     ...state,

@@ -1,10 +1,9 @@
 /** The waits of services: for a node that can run them, for other services to stop first, or for a migration. */
-import { progressText } from '#src/views/status/services.ts';
-import type { Delay } from '#src/cluster/reporter/view.ts';
+
 import type { MigrationProgressStatus } from '#src/api/types/shared-status.ts';
 import type { Millis } from '#src/base/ports.ts';
+import type { Delay } from '#src/cluster/reporter/view.ts';
 import { cleanUp, needsCleanup } from '#src/cluster/services/clean-up.ts';
-import type { NextTry } from '#src/cluster/services/placer.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/full-catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -21,6 +20,7 @@ import { memoryShortage, type NodeMemory, shortageText } from '#src/resources/ru
 import { createServiceIndex, type ServiceIndex } from '#src/resources/rules/service-index.ts';
 import { establishedState, needsEnable, newEntry } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { progressText } from '#src/views/status/services.ts';
 import { flappingWait } from './flapping.ts';
 import { turnedOff } from './service-why.ts';
 
@@ -175,7 +175,11 @@ function failedStarts(
   return { cause: where.join('; '), since: Math.min(since, ...failedOn.map(({ at }) => at)) };
 }
 
-function placeWait(service: ServiceConfig, input: ServiceWaitsInput, delay = input.delay(service.id)): readonly Condition[] {
+function placeWait(
+  service: ServiceConfig,
+  input: ServiceWaitsInput,
+  delay = input.delay(service.id),
+): readonly Condition[] {
   const { members, config, entry } = input;
   const { unplaced: why, nextTry: next, keptByStandby = [] } = delay;
   // An instance that is bound to an offline node is not expected to run.
@@ -222,10 +226,7 @@ function bootWait(
   return [condition('guest.booting', { service: service.id, node, checks, since: record.since })];
 }
 
-function stopWait(
-  { id }: ServiceConfig,
-  { entry, delay, config }: ServiceWaitsInput,
-): readonly Condition[] {
+function stopWait({ id }: ServiceConfig, { entry, delay, config }: ServiceWaitsInput): readonly Condition[] {
   const why = delay(id).stop;
   const since = entry(id)?.since;
   if (why === undefined || since === undefined) return [];
@@ -264,7 +265,7 @@ export function migrationWait(
   isLost: (id: number) => boolean,
 ): Condition | undefined {
   if (state !== 'migrating' || migration === undefined) return undefined;
-    const absent = [owner, migration.to].find(isLost);
+  const absent = [owner, migration.to].find(isLost);
   return condition('migration.running', {
     service: id,
     from: nodeName(owner),

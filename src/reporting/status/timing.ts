@@ -1,7 +1,8 @@
 /** The part of the status that `picket status --timing` shows. */
-import type { ClusterConfig } from '#src/config/model.ts';
+
 import type { TimingStatus } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import type { Quantiles } from '#src/membership/histogram.ts';
 import type { LinkTiming } from '#src/membership/link-timing.ts';
 import type { NodeId } from '#src/membership/types.ts';

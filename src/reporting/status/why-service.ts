@@ -343,7 +343,10 @@ function serviceFacts(entry: ServiceEntry, input: WhyInput): Facts {
   if (told !== undefined) facts.push({ at: told.at, text: `${told.verb} requested by ${operator(told)}` });
   const canceled = canceledMove(entry);
   if (canceled !== undefined)
-    facts.push({ at: canceled.at, text: canceledStop(entry) ?? `migration canceled by ${operator(canceled)}` });
+    facts.push({
+      at: canceled.at,
+      text: canceledStop(entry) ?? `migration canceled by ${operator(canceled)}`,
+    });
   if (entry.forcedOff !== undefined) {
     const { node, at, reason } = entry.forcedOff;
     facts.push({ at, text: `forcibly powered off on ${nameOf(node, input)}: ${reason}` });

@@ -1,5 +1,5 @@
 /** Lists the problems of each host, and adds advice about its daemon, clock and disk. */
-import type { DoctorNode, DoctorResult, MemberLook } from '#src/api/types/doctor.ts';
+import type { DoctorNode, DoctorResult } from '#src/api/types/doctor.ts';
 import type { HostFacts } from '#src/api/types/host-facts.ts';
 import { duration, took } from '#src/base/elapsed-time.ts';
 import type { Millis } from '#src/base/ports.ts';

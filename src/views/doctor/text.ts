@@ -4,7 +4,7 @@ import type { Finding } from '#src/conditions/findings.ts';
 import { listed, mentions } from '#src/conditions/format.ts';
 import { conditionText } from '#src/conditions/step.ts';
 import { since as sinceText } from '../../conditions/times.ts';
-import { columns, type OutputStyle, type Labeled, labeled } from '../columns.ts';
+import { columns, type Labeled, labeled, type OutputStyle } from '../columns.ts';
 import { oncePerGuestFault } from './causes.ts';
 import { lineOf, type Report } from './finding.ts';
 

@@ -4,10 +4,7 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { since } from '../../conditions/times.ts';
 import { type Cell, type Palette, type Table, titled } from '../columns.ts';
 
-export function lockspaceRows(
-  { lockspaces = [], at }: StatusDocument,
-  palette: Palette,
-): Table {
+export function lockspaceRows({ lockspaces = [], at }: StatusDocument, palette: Palette): Table {
   const allRunning = lockspaces.every(({ state }) => state === 'running');
   const head = ['Lockspace', 'State', 'Nodes', ...(allRunning ? [] : ['Since', 'Why'])];
   const rows = lockspaces.map((one): readonly Cell[] => [

@@ -12,7 +12,7 @@ import { newWarnings } from '#src/views/derived/decisive.ts';
 import { serviceStates } from '#src/views/derived/services.ts';
 import { explains, statesOf } from '#src/views/derived/states.ts';
 import { clockTime, since } from '../../conditions/times.ts';
-import { columns, type OutputStyle, labeled } from '../columns.ts';
+import { columns, labeled, type OutputStyle } from '../columns.ts';
 import { waitsOf, warningsOf } from '../conditions.ts';
 
 /** The maximum number of problems to show without `--all`, so that the tables below still fit on the screen. */
@@ -61,7 +61,10 @@ function problemLines(
   { severity, title, details, steps }: Problem,
   { palette, width }: OutputStyle,
 ): readonly string[] {
-  const rows = labeled(details.map(([label, text]) => [label, text, steps]), palette.dim);
+  const rows = labeled(
+    details.map(([label, text]) => [label, text, steps]),
+    palette.dim,
+  );
   const heading = labeled([[severity, title, steps]], palette[COLORS[severity]]);
   return [...columns(heading, width, 0), ...columns(rows, width, 2)];
 }

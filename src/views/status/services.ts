@@ -64,11 +64,7 @@ function perNode(all: readonly Assessment[]): string {
     .join('; ');
 }
 
-function rowsOf(
-  all: readonly Assessment[],
-  status: StatusDocument,
-  palette: Palette,
-): Table {
+function rowsOf(all: readonly Assessment[], status: StatusDocument, palette: Palette): Table {
   const isSpared = status.conditions?.some(({ code }) => code === 'fence.spared');
   const rows = all
     .toSorted((a, b) => a.urgency - b.urgency)
@@ -181,7 +177,9 @@ function commandFor(verb: string, { id }: ServiceStatus): string {
 }
 
 /** Progress of a migration: `43 %, 1.2 GiB left`. */
-export function progressText(migration: { readonly percent: number | null; readonly words: string } | undefined): string {
+export function progressText(
+  migration: { readonly percent: number | null; readonly words: string } | undefined,
+): string {
   const { percent = null, words: text = '' } = migration ?? {};
   return [percent === null ? '' : `${Math.floor(percent)} %`, text].filter((part) => part !== '').join(', ');
 }

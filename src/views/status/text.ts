@@ -5,11 +5,10 @@ import { advise } from '#src/conditions/advise.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { buildText } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
-import type { Step } from '#src/conditions/step.ts';
 import { aftermath, failoverLine, isAway } from '#src/views/derived/failover.ts';
 import { redundancy } from '#src/views/derived/redundancy.ts';
 import { clockTime } from '../../conditions/times.ts';
-import { type Cell, columns, type OutputStyle, wrap, type Table, type Labeled, labeled } from '../columns.ts';
+import { columns, type Labeled, labeled, type OutputStyle, type Table, wrap } from '../columns.ts';
 import { conditionsOf } from '../conditions.ts';
 import { backupRows, backupsLine } from './backups.ts';
 import { fenceRows, fencingRows, healthyFencingLine, lastFence, unarmed } from './fencing.ts';
@@ -175,11 +174,7 @@ function serviceTitle(status: StatusDocument): string {
   return parts.length === 0 ? 'Services' : `Services: ${parts.join(', ')}`;
 }
 
-function table(
-  title: string,
-  rows: Table,
-  { palette, width }: OutputStyle,
-): readonly string[] {
+function table(title: string, rows: Table, { palette, width }: OutputStyle): readonly string[] {
   return rows.length === 0 ? [] : [palette.heading(title), ...columns(rows, width, 2)];
 }
 

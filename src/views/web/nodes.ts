@@ -1,6 +1,5 @@
 /** The nodes, each with its links, fence methods, memory and DRBD copies. */
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
-import { duration } from '#src/base/elapsed-time.ts';
 import type { ClusterConfig, FenceDevice } from '#src/config/model.ts';
 import { ARMED, fencingRows, toBeFenced } from '#src/views/status/fencing.ts';
 import { linkReason, nodeRows, withoutDeafLinks } from '#src/views/status/nodes.ts';

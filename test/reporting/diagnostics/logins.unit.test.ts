@@ -29,7 +29,7 @@ test.each(['sshd', 'libvirtd'])(
       await watch.compare({ silent: [], skewed: [], blocked: [] });
       counts.push(retest.mock.calls.length);
     }
-    watch.stop();
+    watch.part.stop?.();
     expect(counts).toEqual([0, 0, 1, 1, 1]);
   },
 );
