@@ -30,7 +30,7 @@ import { groupOn, lvmReport, WITHOUT_LOCKS } from './tools/lvm.ts';
 import { MIB, sizeText } from './values.ts';
 
 export interface InitRequest {
-  readonly design: DesignName;
+  readonly design?: DesignName;
   readonly vg: string;
   /** The size of the shared device. */
   readonly size?: number;
@@ -50,7 +50,7 @@ export async function planDiskInit(
   devices: readonly string[],
   request: InitRequest,
 ): Promise<Plan> {
-  const { design, vg, sshKeys } = request;
+  const { design = 'drbd', vg, sshKeys } = request;
   const inventory = await takeInventory(cluster);
   const paths = devicePaths(inventory, devices);
   const groupSteps: Step[] = [];
@@ -134,7 +134,7 @@ async function sharedStorage(
   nodes: readonly SurveyedNode[],
   request: InitRequest,
 ): Promise<readonly Step[]> {
-  const { design, vg, link } = request;
+  const { design = 'drbd', vg, link } = request;
   const tag = `picket_${design}`;
   const existing = findDisk(inventory, STORAGE);
   const isCreated = existing !== undefined && !isIncomplete(existing);

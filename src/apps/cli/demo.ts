@@ -6,7 +6,6 @@
 import { spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import { createControlClient } from '#src/api/client.ts';
 import { askForLink, webPlaces } from '#src/api/web-links.ts';
 import { user } from '#src/apps/cli/shared/user.ts';
@@ -38,9 +37,9 @@ const POLL_MS: Millis = 100;
 
 interface DemoOptions {
   /** Leave the cluster running after the scenario, until Ctrl-C. */
-  readonly keep: boolean;
+  readonly keep?: boolean;
   /** Print one JSON object as the last line. */
-  readonly json: boolean;
+  readonly json?: boolean;
 }
 
 /** Timeout for each step of the scenario, in ms. */
@@ -50,40 +49,8 @@ const READING_MS = 2_000;
 const BUTTON_MS = 500;
 const [VICTIM, SURVIVOR] = NODES;
 
-const HELP = `Usage: picket demo [options]
-
-Demonstrate a failover on this machine in about 30 seconds. Two nodes run three services. One node fails and is
-fenced, and its peer takes over. The demo does not require root and leaves nothing behind. Press Ctrl-C to stop it.
-
-Options:
-  --keep   keep the cluster running until Ctrl-C, so that you can try the web page and other commands
-  --json   print the measured times as a JSON object on the last line
-  --help   show this help
-
-Example: picket demo --keep`;
-
-/** Runs `picket demo` and resolves with its exit code. */
-export async function demo(args: readonly string[]): Promise<number> {
-  const { keep, json, help } = parse(args);
-  if (help) {
-    print(HELP);
-    return 0;
-  }
-  return await runDemo({ keep, json });
-}
-
-function parse(args: readonly string[]): DemoOptions & { readonly help: boolean } {
-  const flag = { type: 'boolean', default: false } as const;
-  try {
-    return parseArgs({ args: [...args], options: { keep: flag, json: flag, help: { ...flag, short: 'h' } } })
-      .values;
-  } catch (error) {
-    throw new CliError(`${errorMessage(error)}\nTry: picket demo --help`, 2);
-  }
-}
-
 /** Whatever the outcome, all of the demo's processes and files are gone when the promise settles. */
-async function runDemo(options: DemoOptions): Promise<number> {
+export async function runDemo(options: DemoOptions): Promise<number> {
   const clock = createClock();
   const cluster = await prepareCluster(DEMO_CLUSTER, { clock, random: createRandom() });
   const observer = observe(clock);

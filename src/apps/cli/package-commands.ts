@@ -1,5 +1,4 @@
 /** Hidden commands for package scripts (whether this node can leave) and for shell completion (names). */
-import { Argument } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
@@ -20,7 +19,7 @@ export function declareForPackages(program: CliCommand): void {
   program
     .command('names', { hidden: true })
     .description('print one name per line for shell completion, or nothing if picketd is down')
-    .addArgument(new Argument('<kind>').choices(['services', 'nodes']))
+    .choiceArgument('<kind>', ['services', 'nodes'])
     .run(names);
 }
 

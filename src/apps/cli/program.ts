@@ -1,10 +1,11 @@
 /** Declares the subcommands of `picket`. Their code is loaded on demand, so that `picket status` starts quickly. */
-import { type Command, CommanderError, Help, Option } from 'commander';
-import { DEFAULT_SOCKET } from '#src/api/client.ts';
+
+import { type Command, CommanderError, Help } from 'commander';
+import { type ControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
+import type { ServiceCommand } from '#src/api/types/commands.ts';
 import { SERVICE_COMMANDS } from '#src/api/types/service-verbs.ts';
 import { declareBackup } from './backup/declare-backup.ts';
 import { declareConfig } from './config/commands.ts';
-import type { KeygenOptions } from './config/keygen-command.ts';
 import { declareDrbd } from './drbd/commands.ts';
 import { declareGuest } from './guest/commands.ts';
 import { organizeHelp } from './help-groups.ts';
@@ -14,27 +15,22 @@ import { declareNotify } from './notify/declare.ts';
 import { declareForPackages } from './package-commands.ts';
 import { declareReport } from './report/declare.ts';
 import { declareRolling } from './rolling/declare.ts';
+import type { ServiceOptions } from './services/command.ts';
 import { declareInit, declareNode, declareService, declareWitness } from './setup/declare.ts';
 import { CliError } from './shared/run.ts';
 import { socketPath } from './shared/socket-path.ts';
-import { CliCommand, end, setExitCode, subcommand } from './shared/subcommand.ts';
+import { type CliCommand, createCommand, subcommand, withClient } from './shared/subcommand.ts';
 import { declareSimulate } from './simulate/declare.ts';
 import { declareMetrics } from './status/metrics-command.ts';
 import { declareStorage } from './storage/declare.ts';
 import { declareTest } from './test/command.ts';
 import { declareWeb } from './web/declare.ts';
 
-interface FenceOptions {
-  readonly off?: boolean;
-  readonly reboot?: boolean;
-  readonly test?: boolean;
-}
-
 /** The code of the CommanderError that `--version` throws. The caller prints the version, which may require git. */
 export const VERSION_REQUESTED = 'commander.version';
 
-export function createProgram(): CliCommand {
-  const program = new CliCommand('picket');
+export function createProgram(): Command {
+  const program = createCommand('picket');
   program
     .description(
       'Manage a Picket cluster. When a node fails, Picket fences it and starts its services on another node.',
@@ -77,21 +73,19 @@ export function createProgram(): CliCommand {
   subcommand(program, 'rebalance', 'spread the guests over the nodes by live migration')
     .example('rebalance --dry-run')
     .option('--dry-run', 'show the plan without migrating anything')
-    .addOption(
-      new Option('--cancel', 'begin no further migration of a running rebalance').conflicts('dryRun'),
-    )
+    .option('--cancel', 'begin no further migration of a running rebalance')
+    .conflicts('dryRun')
     .option('-y, --yes', 'do not ask for confirmation')
     .option('-q, --quiet', 'do not show progress')
     .runLazily(async () => (await import('./services/move-plans.ts')).rebalanceCommand);
   declareRestrict(program);
   declareService(program);
-  declareNode(program);
+  const node = declareNode(program);
   declareWitness(program);
   declareNotify(program);
-  declareGuest(program);
-  declareDrbd(program);
-  declareStorage(program);
-  declareBackup(program);
+  const guest = declareGuest(program);
+  declareStorage(program, guest, node, declareDrbd(program));
+  declareBackup(program, guest);
   declareMetrics(program);
   declareForPackages(program);
   declareReport(program);
@@ -105,18 +99,18 @@ export function createProgram(): CliCommand {
     .option('-y, --yes', 'do not ask for confirmation')
     .option('-q, --quiet', 'do not show progress')
     .example('fence node2 --off', 'fence node2 --test')
-    .action(async (node: string, options: FenceOptions, command: Command) => {
+    .handle(async (node, options, command) => {
       if (options.test === true) {
         if (options.off === true || options.reboot === true)
           throw new CliError('--test cannot be combined with --off or --reboot', 2);
         const { fenceTestCommand } = await import('./fencing/fence-test-command.ts');
-        return end(command, (client) => fenceTestCommand(client, node, command.opts()));
+        return withClient(command, (client) => fenceTestCommand(client, node, options));
       }
       if (options.off === true && options.reboot === true)
         throw new CliError('--off cannot be combined with --reboot', 2);
       const { fenceCommand } = await import('./fencing/commands.ts');
-      await end(command, (client) =>
-        fenceCommand(client, node, options.off ? 'off' : 'reboot', command.opts()),
+      return withClient(command, (client) =>
+        fenceCommand(client, node, options.off ? 'off' : 'reboot', options),
       );
     });
 
@@ -163,20 +157,13 @@ export function createProgram(): CliCommand {
     .option('--within <time>', 'destroy the guests that are still running after this time, such as 5min')
     .option('--dry-run', 'show the plan without stopping anything')
     .option('--force', 'continue even if a running guest has the only copy of a deleted image')
-    .addOption(
-      new Option('--cancel', 'cancel a shutdown, and start the services again').conflicts([
-        'poweroff',
-        'within',
-        'dryRun',
-      ]),
-    )
+    .option('--cancel', 'cancel a shutdown, and start the services again')
+    .conflicts('poweroff', 'within', 'dryRun')
     .option('-y, --yes', 'do not ask for confirmation')
     .option('-q, --quiet', 'do not show progress')
-    .action(async (_options: unknown, command: Command) => {
+    .run(async (client, options) => {
       const { shutdownCommand } = await import('./nodes/shutdown-command.ts');
-      const isOwnHost =
-        socketPath(command.optsWithGlobals<{ readonly socket?: string }>().socket) === DEFAULT_SOCKET;
-      await end(command, (client) => shutdownCommand(client, command.opts(), isOwnHost));
+      return shutdownCommand(client, options, socketPath(options.socket) === DEFAULT_SOCKET);
     });
 
   subcommand(program, 'check [file]', 'validate a cluster.xml file')
@@ -196,24 +183,25 @@ export function createProgram(): CliCommand {
     .option('--force', 'replace an existing file')
     .option('--add', 'add a key to an existing file (picket key rotate performs a whole rotation)')
     .example('keygen /etc/picket/authkey')
-    .action(async (file: string, options: KeygenOptions) => {
-      const { keygenCommand } = await import('./config/keygen-command.ts');
-      setExitCode(await keygenCommand(file, options));
-    });
+    .handle(async (file, options) =>
+      (await import('./config/keygen-command.ts')).keygenCommand(file, options),
+    );
 
   declareTest(program);
 
   program
     .command('demo')
     .summary('demonstrate a failover on this machine (no root required)')
-    .helpOption(false)
-    .allowUnknownOption()
-    .argument('[options...]', 'see picket demo --help')
+    .description(
+      'Demonstrate a failover on this machine in about 30 seconds. Two nodes run three services. One node fails and is fenced, and its peer takes over. The demo does not require root and leaves nothing behind. Press Ctrl-C to stop it.',
+    )
+    .option(
+      '--keep',
+      'keep the cluster running until Ctrl-C, so that you can try the web page and other commands',
+    )
+    .option('--json', 'print the measured times as a JSON object on the last line')
     .example('demo --keep')
-    .action(async (args: readonly string[]) => {
-      const { demo } = await import('./demo.ts');
-      setExitCode(await demo(args));
-    });
+    .handle(async (options) => (await import('./demo.ts')).runDemo(options));
   organizeHelp(program);
   return program;
 }
@@ -236,19 +224,22 @@ function declareServiceCommands(program: CliCommand): void {
     if (verb === 'enable' || verb === 'disable') continue;
     // `convalesce` is rgmanager's name, which the API uses too.
     const name = verb === 'convalesce' ? 'repair' : verb;
-    const target = takesNode ? ' [node]' : '';
     const example = `${name} ${verb === 'migrate' ? 'vm:web0' : 'service:web'}${takesNode ? ' node2' : ''}`;
-    const declared = subcommand(program, `${name} <service>${target}`, summary).example(example);
+    const declared = subcommand(program, name, summary).argument('<service>').example(example);
     if (verb === 'convalesce') declared.alias(verb);
     if (verb === 'restart' || verb === 'relocate') declared.option(...force);
     if (verb === 'migrate')
       declared.option('--cancel', 'cancel a running or pending migration, and keep the guest on its node');
-    declared.option('-q, --quiet', 'do not show progress').action(async (service: string) => {
-      const [, node] = declared.processedArgs as readonly (string | undefined)[];
-      const { serviceCommand } = await import('./services/command.ts');
-      const wanted = node === undefined ? { verb, service } : { verb, service, node };
-      await end(declared, (client) => serviceCommand(client, wanted, declared.opts()));
-    });
+    const execute = async (client: ControlClient, wanted: ServiceCommand, options: ServiceOptions) =>
+      (await import('./services/command.ts')).serviceCommand(client, wanted, options);
+    declared.option('-q, --quiet', 'do not show progress');
+    if (takesNode)
+      declared
+        .argument('[node]')
+        .run((client, service, node, options) =>
+          execute(client, { verb, service, ...(node !== undefined && { node }) }, options),
+        );
+    else declared.run((client, service, options) => execute(client, { verb, service }, options));
   }
 
   declareSelection(program, 'move', 'migrate guests live, or relocate any other services');
@@ -258,8 +249,8 @@ function declareSelection(
   program: CliCommand,
   verb: 'enable' | 'disable' | 'move',
   summary: string,
-): CliCommand {
-  const declared = subcommand(program, `${verb} <service...>`, summary);
+): Command {
+  const declared = subcommand(program, verb, summary).argument('<service...>');
   if (verb !== 'disable')
     declared
       .usage('[options] <service...> [node]')
@@ -270,8 +261,7 @@ function declareSelection(
   return declared
     .option('-q, --quiet', 'do not show progress')
     .example(...examples.map((names) => `${verb} ${names}`))
-    .action(async (names: readonly string[], _options: unknown, command: Command) => {
-      const { selectionCommand } = await import('./selection/command.ts');
-      await end(command, (client) => selectionCommand(client, verb, names, command.opts()));
-    });
+    .run(async (client, names, options) =>
+      (await import('./selection/command.ts')).selectionCommand(client, verb, names, options),
+    );
 }

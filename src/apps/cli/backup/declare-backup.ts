@@ -1,26 +1,13 @@
 /** Declares `picket guest backup`, `schedule`, `list-backups` and `verify-backups`. */
-import { type Command, Option } from 'commander';
-import type { ScheduleOptions } from '#src/admin/backup/schedule-settings.ts';
 import { CliError } from '../shared/run.ts';
-import { type CliCommand, end, subcommand } from '../shared/subcommand.ts';
-import { planned, repeated } from '../storage/options.ts';
-import type { BackupOptions } from './backup-command.ts';
+import { type CliCommand, planned, subcommand, withClient } from '../shared/subcommand.ts';
+import { repeated, runPlanned } from '../storage/options.ts';
 
 const FROM = 'directory on this node, or restic:REPOSITORY (default: the target of the schedule)';
 
 const EITHER = 'specify either the names of guests or --all';
 
-interface HelperOptions {
-  readonly release?: string;
-  readonly worker?: boolean;
-  readonly scheduled?: boolean;
-  readonly test?: boolean;
-  readonly unitResult?: boolean;
-}
-
-/** `guest` must already be declared. */
-export function declareBackup(program: CliCommand): void {
-  const guest = program.commands.find((one) => one.name() === 'guest') ?? program;
+export function declareBackup(program: CliCommand, guest: CliCommand): void {
   withSettings(
     subcommand(guest, 'backup [name...]', 'back up guests, even while they are running').example(
       'guest backup web0 --to /mnt/backup',
@@ -31,10 +18,10 @@ export function declareBackup(program: CliCommand): void {
       'skip the guests that any node has backed up since this systemd calendar event',
     )
     .option('--dry-run', 'test the target, and show what would be backed up')
-    .action(async (names: readonly string[], options: BackupOptions, command: Command) => {
+    .handle(async (names, options, command) => {
       if (names.length > 0 === (options.all === true)) throw new CliError(EITHER, 2);
       const { backUpGuests } = await import('./backup-command.ts');
-      await end(command, (client) => backUpGuests(client, names, command.optsWithGlobals()));
+      return withClient(command, (client) => backUpGuests(client, names, options));
     });
 
   const settings = ['all', 'except', 'to', 'incremental', 'rate', 'scratch', 'keep', 'after', 'at'];
@@ -47,21 +34,17 @@ export function declareBackup(program: CliCommand): void {
   )
     .option('--at <calendar>', 'when a backup is due, as a systemd calendar event (initially 02:00)')
     .option('--except <guest>', 'omit this guest, and include all others; repeatable', repeated)
-    .addOption(new Option('--off', 'end the schedule, and keep its backups and settings').conflicts(settings))
-    .action(async (names: readonly string[], options: ScheduleOptions, command: Command) => {
+    .option('--off', 'end the schedule, and keep its backups and settings')
+    .conflicts(...settings)
+    .handle(async (names, options, command) => {
       if (names.length > 0 && (options.all ?? options.except ?? options.off) !== undefined)
         throw new CliError(
           'names of guests cannot be combined with --all, --except or --off. To omit a guest, run: picket guest schedule --except GUEST',
           2,
         );
       const { planSchedule } = await import('./schedule-plan.ts');
-      const { runPlan, withStorage } = await import('../storage/run-plan.ts');
       // The command takes no lock, so that a hung target blocks nothing else.
-      await end(command, (client) =>
-        withStorage(client, 'guest schedule', options, 'online', (session) =>
-          runPlan(session, (cluster) => planSchedule(cluster, client, names, options), options),
-        ),
-      );
+      return runPlanned(command, (cluster) => planSchedule(cluster, names, options), 'online');
     });
 
   declareCatalog(guest);
@@ -73,22 +56,24 @@ export function declareBackup(program: CliCommand): void {
     .option('--scheduled', 'perform the run of picket-backup.service')
     .option('--test', 'test the settings on standard input')
     .option('--unit-result', 'report an early failure of picket-backup.service')
-    .action(async ({ release, worker, scheduled, test, unitResult }: HelperOptions, command: Command) => {
-      if (release !== undefined) return (await import('#src/admin/backup/source/release.ts')).guard(release);
+    .handle(async ({ release, worker, scheduled, test, unitResult }, command) => {
+      if (release !== undefined)
+        return (await import('#src/admin/backup/source/release.ts')).guard(release).then(() => 0);
       if (process.stdin.isTTY)
         throw new CliError('this command is internal; see picket guest backup --help', 2);
-      if (worker) return end(command, (await import('./worker-command.ts')).serveWorker);
-      if (scheduled) return end(command, (await import('./scheduled-command.ts')).runSchedule);
-      if (test) return end(command, (await import('./test-command.ts')).testSettings);
+      if (worker) return withClient(command, (await import('./worker-command.ts')).serveWorker);
+      if (scheduled) return withClient(command, (await import('./scheduled-command.ts')).runSchedule);
+      if (test) return withClient(command, (await import('./test-command.ts')).testSettings);
       if (unitResult) {
         const { reportUnitResult } = await import('#src/admin/backup/run/unit-result.ts');
-        return end(command, (client) => reportUnitResult(client, process.env));
+        return withClient(command, (client) => reportUnitResult(client, process.env));
       }
       await (await import('./helper-command.ts')).serveBackup();
+      return 0;
     });
 }
 
-function withSettings(command: CliCommand): CliCommand {
+function withSettings<Args extends unknown[], Options>(command: CliCommand<Args, Options>) {
   return command
     .option('--all', 'back up all guests')
     .option('--to <target>', "directory, or restic:REPOSITORY (default: the schedule's target)")

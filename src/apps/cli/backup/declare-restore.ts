@@ -1,13 +1,12 @@
 /** Declares `picket guest restore` and `picket guest import`. */
-import { type Command, InvalidArgumentError } from 'commander';
+import { InvalidArgumentError } from 'commander';
 import type { RecoveryRequest } from '#src/admin/backup/recovery/plan.ts';
 import type { RestoreRequest } from '#src/admin/backup/restore/guest-restore.ts';
 import type { Backup } from '#src/admin/backup/store.ts';
-import type { ImportRequest } from '#src/admin/storage/copies/guest-import.ts';
 import { type GuestAddOptions, guestAttributes } from '../guest/add.ts';
 import { CliError } from '../shared/run.ts';
-import { type CliCommand, IF_NEEDED } from '../shared/subcommand.ts';
-import { each, file, newName, planned, type Run, repeated, withPlacement } from '../storage/options.ts';
+import { type CliCommand, IF_NEEDED, planned } from '../shared/subcommand.ts';
+import { each, file, newName, repeated, runPlanned, withPlacement } from '../storage/options.ts';
 import type { Planner } from '../storage/run-plan.ts';
 
 const FORCE = 'continue even if a node lacks the memory or fails another check';
@@ -85,7 +84,7 @@ async function plannerOf(source: string | undefined, request: Options): Promise<
   };
 }
 
-export function declareRestore(guest: CliCommand, run: Run): void {
+export function declareRestore(guest: CliCommand): void {
   const restore = planned(guest, 'restore', 'restore a guest from a backup to new disks, and start it')
     .example('guest restore /mnt/backup/web0')
     .argument(
@@ -127,11 +126,11 @@ export function declareRestore(guest: CliCommand, run: Run): void {
   withPlacement(restore)
     .option('--set <name=value...>', 'override attributes in cluster.xml; an empty value removes one')
     .option('--force', `${FORCE}, and power off a guest that does not shut down`)
-    .action(async (source: string | undefined, options: Options, command: Command) => {
+    .handle(async (source, options, command) => {
       requireConsistent(source, options);
       const planner = await plannerOf(source, { ...options, attributes: guestAttributes(options) });
       // The URL of a repository may contain a password.
-      await run(command, planner, 'change-degraded', options.as ?? '');
+      return runPlanned(command, planner, 'change-degraded', options.as ?? '');
     });
 
   const copy = planned(guest, 'import', 'copy a stopped guest to replicated disks, and start it')
@@ -143,10 +142,10 @@ export function declareRestore(guest: CliCommand, run: Run): void {
     .option('--set <name=value...>', 'set attributes in cluster.xml, such as priority=10')
     .option(...IF_NEEDED)
     .option('--force', FORCE)
-    .action(async (source: string, options: ImportRequest & GuestAddOptions, command: Command) => {
+    .handle(async (source, options, command) => {
       const request = { ...options, attributes: guestAttributes(options) };
       const given = /\/|\.(xml|ova|ovf|vmx)$/i.test(source) ? file(source) : source;
       const { planGuestImport } = await import('#src/admin/storage/copies/guest-import.ts');
-      await run(command, (cluster) => planGuestImport(cluster, given, request), 'change-degraded');
+      return runPlanned(command, (cluster) => planGuestImport(cluster, given, request), 'change-degraded');
     });
 }

@@ -1,19 +1,10 @@
 /** Declares `picket guest snapshot` and `picket guest revert`. */
-import { type Command, InvalidArgumentError } from 'commander';
-import type { RevertRequest } from '#src/admin/backup/snapshot/revert.ts';
+import { InvalidArgumentError } from 'commander';
 import { durationHelp, parseDuration } from '#src/base/duration.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { CliError } from '../shared/run.ts';
-import type { CliCommand } from '../shared/subcommand.ts';
-import { file, LINK, planned, type Run } from '../storage/options.ts';
-
-interface SnapshotOptions {
-  readonly delete?: boolean;
-  readonly keepDisks?: boolean;
-  readonly pool?: string;
-  readonly link?: string;
-  readonly scratch?: string;
-}
+import { type CliCommand, planned } from '../shared/subcommand.ts';
+import { file, LINK, runPlanned } from '../storage/options.ts';
 
 function duration(text: string): Millis {
   const time = parseDuration(text, 'plain');
@@ -21,7 +12,7 @@ function duration(text: string): Millis {
   return time;
 }
 
-export function declareSnapshot(guest: CliCommand, run: Run): void {
+export function declareSnapshot(guest: CliCommand): void {
   planned(guest, 'snapshot <name>', 'copy a guest to spare disks, so that a change can be undone')
     .example('guest snapshot web0')
     .option('--pool <name>', "volume group or GFS2 mount point for the copy (default: the guest's pool)")
@@ -33,17 +24,17 @@ export function declareSnapshot(guest: CliCommand, run: Run): void {
     )
     .option('--delete', 'delete the snapshot, or the disks that the guest left in a revert')
     .option('--keep-disks', 'with --delete, keep those disks as ordinary unused disks')
-    .action(async (name: string, options: SnapshotOptions, command: Command) => {
+    .handle(async (name, options, command) => {
       if (options.delete === true) {
         if ((options.pool ?? options.link ?? options.scratch) !== undefined)
           throw new CliError('--delete cannot be combined with --pool, --link or --scratch', 2);
         const { planSnapshotDelete } = await import('#src/admin/backup/snapshot/delete.ts');
-        return run(command, (cluster) => planSnapshotDelete(cluster, name, options.keepDisks));
+        return runPlanned(command, (cluster) => planSnapshotDelete(cluster, name, options.keepDisks));
       }
       if (options.keepDisks === true) throw new CliError('--keep-disks requires --delete', 2);
       const { planSnapshot } = await import('#src/admin/backup/snapshot/take.ts');
       const { snapshotSource } = await import('./snapshot-source.ts');
-      await run(command, (cluster) =>
+      return runPlanned(command, (cluster) =>
         planSnapshot(cluster, name, snapshotSource(cluster, name, options.scratch), options),
       );
     });
@@ -60,8 +51,8 @@ export function declareSnapshot(guest: CliCommand, run: Run): void {
       '--force',
       'continue even if a node fails a check, and power the guest off if it does not shut down',
     )
-    .action(async (name: string, options: RevertRequest, command: Command) => {
+    .handle(async (name, options, command) => {
       const { planRevert } = await import('#src/admin/backup/snapshot/revert.ts');
-      await run(command, (cluster) => planRevert(cluster, name, options), 'change-degraded');
+      return runPlanned(command, (cluster) => planRevert(cluster, name, options), 'change-degraded');
     });
 }

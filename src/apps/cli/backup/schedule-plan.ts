@@ -22,7 +22,6 @@ import { onEach, type Plan, type Step, settled } from '#src/admin/storage/plan.t
 import { requireOk } from '#src/admin/storage/services.ts';
 import { requireSharedDirectory } from '#src/admin/storage/shared-directory.ts';
 import { sizeText } from '#src/admin/storage/values.ts';
-import type { ControlClient } from '#src/api/client.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { listed } from '#src/conditions/format.ts';
 import { upgradeRefusal } from '#src/conditions/upgrade.ts';
@@ -37,11 +36,10 @@ const RESUME =
 
 export async function planSchedule(
   cluster: Cluster,
-  client: Pick<ControlClient, 'status' | 'config'>,
   names: readonly string[],
   options: ScheduleOptions,
 ): Promise<Plan> {
-  const { local, nodes, absent = [], who } = cluster;
+  const { client, local, nodes, absent = [], who } = cluster;
   const refusal = upgradeRefusal('Changing the backup schedule', (await client.status()).nodesToUpgrade);
   if (refusal !== undefined) fail(refusal);
   const { config, edit } = await editableConfig(cluster);

@@ -1,23 +1,23 @@
 /** `picket drbd use-data`: lets an operator choose which copy of a replicated disk to use. */
-import type { Command } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
 import { useDataWarning } from '../fencing/at-stake.ts';
 import { type AskOptions, askForName } from '../fencing/commands.ts';
 import { report } from '../services/command.ts';
 import { requireNode } from '../shared/given-node.ts';
 import { CliError } from '../shared/run.ts';
-import { type CliCommand, end } from '../shared/subcommand.ts';
+import { type CliCommand, withClient } from '../shared/subcommand.ts';
 import { printError } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 
 const UNCHECKED =
   'Continue only if you have verified that every node named above has no power. If one is still running, its services will run twice.';
 
-export function declareDrbd(program: CliCommand): void {
-  program
+export function declareDrbd(program: CliCommand): CliCommand {
+  const drbd = program
     .command('drbd')
     .description('recover DRBD replicated disks, or change their link')
-    .example('drbd use-data r0 node2')
+    .example('drbd use-data r0 node2');
+  drbd
     .command('use-data [resource] [node]')
     .usage('[options] <resource> <node> | --all <node>')
     .description("use a node's copy of the data when its peer does not return")
@@ -29,20 +29,19 @@ export function declareDrbd(program: CliCommand): void {
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--json', 'print JSON')
     .example('drbd use-data --all node2', 'drbd use-data r0 node2')
-    .action(
-      (first: string | undefined, second: string | undefined, options: UseDataOptions, command: Command) => {
-        if (options.all === true && first !== undefined && second === undefined)
-          return end(command, (client) => useAllData(client, first, options));
-        if (options.all === true)
-          return command.error('error: --all takes only a node: picket drbd use-data --all NODE');
-        if (options.confirmDown === true) return command.error('error: --confirm-down requires --all');
-        if (first === undefined || second === undefined)
-          return command.error(
-            `error: missing required argument '${first === undefined ? 'resource' : 'node'}'`,
-          );
-        return end(command, (client) => useData(client, first, second, options));
-      },
-    );
+    .handle((first, second, options, command) => {
+      if (options.all === true && first !== undefined && second === undefined)
+        return withClient(command, (client) => useAllData(client, first, options));
+      if (options.all === true)
+        return command.error('error: --all takes only a node: picket drbd use-data --all NODE');
+      if (options.confirmDown === true) return command.error('error: --confirm-down requires --all');
+      if (first === undefined || second === undefined)
+        return command.error(
+          `error: missing required argument '${first === undefined ? 'resource' : 'node'}'`,
+        );
+      return withClient(command, (client) => useData(client, first, second, options));
+    });
+  return drbd;
 }
 
 interface UseDataOptions extends AskOptions {

@@ -1,9 +1,11 @@
 /** `picket guest accept-devices`: allows a guest to use disks or devices that differ from those of its last run. */
+
 import type { ControlClient } from '#src/api/client.ts';
 import { terminalAsker } from '#src/apps/cli/shared/ask.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { reportResult } from '../rolling/steps.ts';
-import { type ChangeOptions, confirmChange } from '../setup/change.ts';
+import { confirmChange } from '../setup/change.ts';
+import type { ChangeOptions } from '../shared/subcommand.ts';
 import { print } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 

@@ -1,4 +1,5 @@
 /** `picket guest add` for one guest. */
+
 import type { ControlClient } from '#src/api/client.ts';
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import type { GuestAddResult } from '#src/api/types/guest-results.ts';
@@ -7,9 +8,9 @@ import { oneLine } from '#src/base/safe-text.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { differingSettings } from '#src/config/services/guest-settings.ts';
 import { previewLines } from '../rolling/preview-text.ts';
-import type { ChangeOptions } from '../setup/change.ts';
 import { requireSame, unchanged } from '../shared/if-needed.ts';
 import { CliError, canceled } from '../shared/run.ts';
+import type { ChangeOptions } from '../shared/subcommand.ts';
 import { palette, print, printError, printJson } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 import { findingLines } from './findings.ts';

@@ -1,11 +1,10 @@
 /** `picket guest list|add` and `picket doctor GUEST`: the guests on all nodes, and where they can run. */
-import type { Command } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
 import type { GuestReport, GuestsResult } from '#src/api/types/guest-results.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import type { Palette } from '#src/views/columns.ts';
 import { CliError } from '../shared/run.ts';
-import { type CliCommand, end, IF_NEEDED, subcommand } from '../shared/subcommand.ts';
+import { type CliCommand, IF_NEEDED, subcommand, withClient } from '../shared/subcommand.ts';
 import {
   headings,
   type OutputOptions,
@@ -15,10 +14,10 @@ import {
   printJson,
   tableText,
 } from '../shared/terminal.ts';
-import { type GuestAddOptions, guestAddCommand } from './add.ts';
+import { guestAddCommand } from './add.ts';
 import { findingLines, linesOf, usableNodes } from './findings.ts';
 
-export function declareGuest(program: CliCommand): void {
+export function declareGuest(program: CliCommand): CliCommand {
   const guest = program
     .command('guest')
     .description('manage guests: create, import, edit, console, snapshot, backup and restore')
@@ -38,16 +37,16 @@ export function declareGuest(program: CliCommand): void {
     .option(...IF_NEEDED)
     .option('--force', 'ignore failed checks')
     .option('-y, --yes', 'do not ask for confirmation')
-    .action(async (names: readonly string[], options: GuestAddOptions, command: Command) => {
+    .handle(async (names, options, command) => {
       const [name, second] = names;
       if (options.all === true && name !== undefined)
         command.error('error: --all cannot be combined with names');
       if (options.all !== true && name === undefined)
         command.error("error: missing required argument 'name'");
       if (name !== undefined && second === undefined)
-        return end(command, (client) => guestAddCommand(client, name, options));
+        return withClient(command, (client) => guestAddCommand(client, name, options));
       const { addSeveralGuests } = await import('./add-several.ts');
-      await end(command, (client) => addSeveralGuests(client, names, options));
+      return withClient(command, (client) => addSeveralGuests(client, names, options));
     });
   subcommand(guest, 'show <name>', 'print the libvirt XML that the cluster has stored for a guest')
     .example('guest show web0')
@@ -101,10 +100,11 @@ export function declareGuest(program: CliCommand): void {
     .runLazily(async () => (await import('../hook-commands.ts')).claimDisks);
   subcommand(program, 'doctor [guest...]', 'check all nodes or specific guests, and suggest fixes')
     .example('doctor')
-    .run(async (client, names: readonly string[], options: OutputOptions) => {
+    .run(async (client, names, options) => {
       if (names.length > 0) return doctor(client, names, options);
       return (await import('../doctor/command.ts')).doctorCommand(client, options);
     });
+  return guest;
 }
 
 async function endSchedule(client: ControlClient, target: string, { json }: OutputOptions): Promise<number> {

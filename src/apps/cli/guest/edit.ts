@@ -1,4 +1,5 @@
 /** `picket guest show` and `picket guest edit`: the definition that the cluster has stored for a guest. */
+
 import type { ControlClient } from '#src/api/client.ts';
 import type { GuestDefinition, GuestEditResult } from '#src/api/types/guest-results.ts';
 import type { StepResult } from '#src/api/types/rolling.ts';
@@ -9,9 +10,10 @@ import type { Draft } from '#src/host/drafts.ts';
 import { createFiles } from '#src/host/files.ts';
 import { compareTexts, mergeTexts } from '#src/host/text-tools.ts';
 import { reportResult } from '../rolling/steps.ts';
-import { type ChangeOptions, confirmChange } from '../setup/change.ts';
+import { confirmChange } from '../setup/change.ts';
 import { type Applied, chooseEditor, editDocument, unmerged } from '../shared/draft-editor.ts';
 import { CliError } from '../shared/run.ts';
+import type { ChangeOptions } from '../shared/subcommand.ts';
 import { type OutputOptions, print, printError, printFile, printJson } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 

@@ -1,33 +1,34 @@
 /** Declares `picket config import` and `picket adopt`. */
-import { type Command, Option } from 'commander';
-import type { ImportCommandOptions } from '#src/admin/import/options.ts';
-import { type CliCommand, setExitCode, subcommand } from '../shared/subcommand.ts';
+import { type CliCommand, subcommand } from '../shared/subcommand.ts';
 
 export function declareImport(program: CliCommand, config: CliCommand): void {
-  const pacemaker = (flags: string, help: string): Option => new Option(flags, help).conflicts('ha.cf');
-  const heartbeat = (flags: string, help: string): Option => new Option(flags, help).conflicts('cib');
   subcommand(config, 'import', 'convert a Pacemaker or Heartbeat configuration to cluster.xml')
-    .addOption(pacemaker('--cib [file]', "Pacemaker's CIB (default: query the running cluster)"))
-    .addOption(pacemaker('--corosync <file>', 'corosync.conf, for the node addresses and the quorum device'))
-    .addOption(
-      pacemaker('--bmc <node=address...>', "fence a node through its BMC instead of the CIB's devices"),
-    )
-    .addOption(pacemaker('--bmc-user <user>', 'user name for the BMCs'))
-    .addOption(pacemaker('--bmc-password-file <file>', 'file that contains the password for the BMCs'))
-    .addOption(pacemaker('--watchdog', 'let nodes fence themselves with their watchdog'))
-    .addOption(pacemaker('--witness <ip>', 'address of a third host that provides a vote'))
+    .option('--cib [file]', "Pacemaker's CIB (default: query the running cluster)")
+    .conflicts('ha.cf')
+    .option('--corosync <file>', 'corosync.conf, for the node addresses and the quorum device')
+    .conflicts('ha.cf')
+    .option('--bmc <node=address...>', "fence a node through its BMC instead of the CIB's devices")
+    .conflicts('ha.cf')
+    .option('--bmc-user <user>', 'user name for the BMCs')
+    .conflicts('ha.cf')
+    .option('--bmc-password-file <file>', 'file that contains the password for the BMCs')
+    .conflicts('ha.cf')
+    .option('--watchdog', 'let nodes fence themselves with their watchdog')
+    .conflicts('ha.cf')
+    .option('--witness <ip>', 'address of a third host that provides a vote')
+    .conflicts('ha.cf')
     .option('--ha.cf <file>', "Heartbeat's configuration file (nodes, links, timing and STONITH devices)")
-    .addOption(heartbeat('--haresources <file>', "Heartbeat's list of services"))
-    .addOption(
-      heartbeat('--authkeys <file>', 'generate a replacement for this key file, in the output directory'),
+    .option('--haresources <file>', "Heartbeat's list of services")
+    .conflicts('cib')
+    .option('--authkeys <file>', 'generate a replacement for this key file, in the output directory')
+    .conflicts('cib')
+    .option(
+      '--outlet <node=plug...>',
+      'power switch outlet of a node (NODE=SWITCH/PLUG if there are several switches)',
     )
-    .addOption(
-      heartbeat(
-        '--outlet <node=plug...>',
-        'power switch outlet of a node (NODE=SWITCH/PLUG if there are several switches)',
-      ),
-    )
-    .addOption(heartbeat('--systemd', 'use systemd units instead of /etc/init.d scripts'))
+    .conflicts('cib')
+    .option('--systemd', 'use systemd units instead of /etc/init.d scripts')
+    .conflicts('cib')
     .option('--output <file>', 'write to this file instead of standard output (never overwrites)')
     .option('--name <name>', 'cluster name (default: the existing name, or ha-cluster)')
     .option('--address <node=ip...>', 'address of a node (NODE/LINK=IP if there are several links)')
@@ -41,15 +42,9 @@ Examples:
   picket config import --ha.cf /etc/ha.d/ha.cf --haresources /etc/ha.d/haresources \\
     --authkeys /etc/ha.d/authkeys --address node1=10.0.0.1 --address node2=10.0.0.2 --output cluster.xml`,
     )
-    .action(async (options: ImportCommandOptions) => {
-      const { importCommand } = await import('./command.ts');
-      setExitCode(await importCommand(options));
-    });
+    .handle(async (options) => (await import('./command.ts')).importCommand(options));
 
   subcommand(program, 'adopt', 'take over the services that another cluster manager started on this host')
     .example('adopt')
-    .action(async (_: unknown, command: Command) => {
-      const { adoptCommand } = await import('./adopt.ts');
-      setExitCode(await adoptCommand(command.optsWithGlobals()));
-    });
+    .handle(async (options) => (await import('./adopt.ts')).adoptCommand(options));
 }

@@ -1,5 +1,4 @@
 /** `picket standby|reboot|drill|online|lock|unlock|maintenance`: directives for a whole node or the whole cluster. */
-import { Argument } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
 import type { RestrictCommand } from '#src/api/types/commands.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
@@ -59,7 +58,7 @@ export function declareRestrict(program: CliCommand): void {
     .example('online node2')
     .alias('unstandby')
     .option('--stay', STAY)
-    .run(async (client, wanted: string, options: OutputOptions & { readonly stay?: true }) => {
+    .run(async (client, wanted, options) => {
       const node = await nodeAsNamed(client, wanted);
       return sendDirective(client, { verb: 'online', node, ...(options.stay && { stay: true }) }, options);
     });
@@ -70,15 +69,13 @@ export function declareRestrict(program: CliCommand): void {
   ] as const) {
     subcommand(program, verb, summary)
       .example(verb)
-      .run((client, options: OutputOptions) => sendDirective(client, { verb }, options));
+      .run((client, options) => sendDirective(client, { verb }, options));
   }
 
   subcommand(program, 'maintenance', 'stop (on) or resume (off) managing all services')
     .example('maintenance on')
-    .addArgument(new Argument('<state>').choices(['on', 'off']))
-    .run((client, state: 'on' | 'off', options: OutputOptions) =>
-      sendDirective(client, { verb: `maintenance-${state}` }, options),
-    );
+    .choiceArgument('<state>', ['on', 'off'])
+    .run((client, state, options) => sendDirective(client, { verb: `maintenance-${state}` }, options));
 }
 
 async function sendDirective(

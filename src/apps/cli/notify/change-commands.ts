@@ -1,4 +1,5 @@
 /** `picket notify add` and `picket notify remove`. */
+
 import type { Problem } from '#src/admin/setup/answers.ts';
 import { CLUSTER_FILE, good } from '#src/admin/setup/cluster-files.ts';
 import { addAlert, removeAlert, updateAlert } from '#src/admin/setup/edit-alerts.ts';
@@ -12,7 +13,6 @@ import { targetsOf, unusedName } from '#src/config/alerts.ts';
 import { createFiles } from '#src/host/files.ts';
 import {
   applyConfigText,
-  type ChangeOptions,
   confirmAndApply,
   currentConfig,
   isAgreed,
@@ -23,6 +23,7 @@ import { createSetupPorts } from '../setup/ports.ts';
 import { readConfig } from '../shared/given-file.ts';
 import { unchanged } from '../shared/if-needed.ts';
 import { CliError } from '../shared/run.ts';
+import type { ChangeOptions } from '../shared/subcommand.ts';
 import { print, printError, printJson } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 import { gatherTarget, type TargetOptions } from './gather-target.ts';

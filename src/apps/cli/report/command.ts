@@ -1,4 +1,5 @@
 /** `picket report`: collects diagnostic data for a period of time from all nodes into one archive. */
+
 import { bmcFile } from '#src/admin/report/bmc.ts';
 import { gather } from '#src/admin/report/gather.ts';
 import { type HostPart, type Span, safeName } from '#src/admin/report/host-part.ts';

@@ -1,7 +1,5 @@
 /** Declares `picket report`. */
-import { type Command, Option } from 'commander';
-import { type CliCommand, setExitCode } from '../shared/subcommand.ts';
-import type { ReportOptions } from './command.ts';
+import type { CliCommand } from '../shared/subcommand.ts';
 
 export function declareReport(program: CliCommand): void {
   program
@@ -18,16 +16,10 @@ export function declareReport(program: CliCommand): void {
     .option('--config <file>', "this host's cluster.xml", '/etc/picket/cluster.xml')
     .option('--state <directory>', "picketd's state directory on this host", '/var/lib/picket')
     .option('--json', 'print JSON')
-    .addOption(
-      new Option(
-        '--part <file>',
-        "write this host's part for other nodes to fetch (used by picketd)",
-      ).hideHelp(),
-    )
-    .addOption(new Option('--node <name>', 'name of this node (used by picketd)').hideHelp())
+    .option('--part <file>', "write this host's part for other nodes to fetch (used by picketd)")
+    .hidden()
+    .option('--node <name>', 'name of this node (used by picketd)')
+    .hidden()
     .example('report --from 02:00 --to 03:30')
-    .action(async (_options: unknown, command: Command) => {
-      const { reportCommand } = await import('./command.ts');
-      setExitCode(await reportCommand(command.optsWithGlobals<ReportOptions>()));
-    });
+    .handle(async (options) => (await import('./command.ts')).reportCommand(options));
 }

@@ -1,4 +1,5 @@
 /** `picket config apply`: shows what a text would change, asks for confirmation, and applies it. */
+
 import type { ControlClient } from '#src/api/client.ts';
 import type { ConfigApplyResult, ConfigDocument } from '#src/api/types/config-results.ts';
 import type { StepResult } from '#src/api/types/rolling.ts';
@@ -8,9 +9,10 @@ import { listed } from '#src/conditions/format.ts';
 import { createFiles } from '#src/host/files.ts';
 import { compareTexts } from '#src/host/text-tools.ts';
 import { diffLines } from '../config/diff-text.ts';
-import { type ChangeOptions, confirmChange } from '../setup/change.ts';
+import { confirmChange } from '../setup/change.ts';
 import type { Applied } from '../shared/draft-editor.ts';
 import { readConfig } from '../shared/given-file.ts';
+import type { ChangeOptions } from '../shared/subcommand.ts';
 import { print, printError } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 import { type Operation, withOperation } from './operation.ts';

@@ -2,7 +2,7 @@
 import { type CliCommand, subcommand } from '../shared/subcommand.ts';
 
 export function declareRolling(program: CliCommand, config: CliCommand): void {
-  const change = (usage: string, summary: string): CliCommand =>
+  const change = <Usage extends string>(usage: Usage, summary: string) =>
     subcommand(config, usage, summary)
       .confirmable()
       .option('-m, --message <reason>', 'record a reason in the history')

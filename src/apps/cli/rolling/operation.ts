@@ -1,11 +1,12 @@
 /** Runs a command as the cluster's operation in progress. */
+
 import type { ControlClient } from '#src/api/client.ts';
 import type { ClientOperation } from '#src/api/types/in-progress.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { readProcess } from '#src/host/process-table.ts';
-import type { ChangeOptions } from '../setup/change.ts';
 import { whenInterrupted } from '../shared/progress.ts';
 import { CliError } from '../shared/run.ts';
+import type { ChangeOptions } from '../shared/subcommand.ts';
 import { user } from '../shared/user.ts';
 import { refusalText, runSteps } from './steps.ts';
 

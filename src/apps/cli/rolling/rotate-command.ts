@@ -3,8 +3,9 @@
 import { withShells } from '#src/admin/setup/hosts.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { listed } from '#src/conditions/format.ts';
-import { type ChangeOptions, confirmChange } from '../setup/change.ts';
+import { confirmChange } from '../setup/change.ts';
 import { createSetupPorts, type SetupPorts } from '../setup/ports.ts';
+import type { ChangeOptions } from '../shared/subcommand.ts';
 import { print } from '../shared/terminal.ts';
 import { withOperation } from './operation.ts';
 import { reportResult, runSteps } from './steps.ts';

@@ -1,4 +1,5 @@
 /** Repeats the request of a change that proceeds one node at a time, and prints its progress and result. */
+
 import type { ControlClient } from '#src/api/client.ts';
 import { isControlError } from '#src/api/client-error.ts';
 import type { StepResult } from '#src/api/types/rolling.ts';
@@ -7,7 +8,7 @@ import { type Millis, pause } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { rejoinTimeout } from '../nodes/restart-daemon-command.ts';
-import type { ChangeOptions } from '../setup/change.ts';
+import type { ChangeOptions } from '../shared/subcommand.ts';
 import { print, printError, printJson } from '../shared/terminal.ts';
 
 const POLL_MS: Millis = 300;

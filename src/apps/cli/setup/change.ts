@@ -19,15 +19,9 @@ import { changeConfig } from '../config/commands.ts';
 import { readConfig } from '../shared/given-file.ts';
 import { readHostname } from '../shared/hostname.ts';
 import { CliError, canceled, noTerminal } from '../shared/run.ts';
+import type { ChangeOptions } from '../shared/subcommand.ts';
 import { print, printError, printJson } from '../shared/terminal.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
-
-export interface ChangeOptions {
-  readonly json?: boolean;
-  readonly dryRun?: boolean;
-  readonly yes?: boolean;
-  readonly ifNeeded?: boolean;
-}
 
 export interface Standing {
   /** The active version with its secrets masked, or the file's content if picketd is not running. */

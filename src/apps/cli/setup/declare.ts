@@ -1,7 +1,5 @@
 /** Declares `picket init`, `picket node add|remove`, `picket witness add|remove` and `picket service list|add|remove`. */
-import { type CliCommand, IF_NEEDED, setExitCode, subcommand } from '../shared/subcommand.ts';
-import type { InitOptions } from './options.ts';
-import type { ServiceOptions } from './service-options.ts';
+import { type CliCommand, IF_NEEDED, subcommand } from '../shared/subcommand.ts';
 
 const NO_DRILL = [
   '--no-drill',
@@ -65,19 +63,13 @@ export function declareInit(program: CliCommand): void {
       'init',
       'init --node 10.20.0.2 --witness 10.20.0.9 --bmc-user admin --bmc-password-file /root/bmc --start --yes',
     )
-    .action(async (options: InitOptions) => {
-      const { initCommand } = await import('./init-command.ts');
-      setExitCode(await initCommand(options));
-    });
+    .handle(async (options) => (await import('./init-command.ts')).initCommand(options));
   program
     .command('probe-device', { hidden: true })
     .description(
       'detect or test a fence device for picket init on another host, as specified on standard input',
     )
-    .action(async () => {
-      const { probeDeviceCommand } = await import('./probe-command.ts');
-      setExitCode(await probeDeviceCommand());
-    });
+    .handle(async () => (await import('./probe-command.ts')).probeDeviceCommand());
 }
 
 export function declareService(program: CliCommand): void {
@@ -113,12 +105,12 @@ export function declareService(program: CliCommand): void {
       'service add',
       'service add web shop --unit nginx --address 10.20.0.80/24 --device UUID=... --mount /srv/shop',
     )
-    .run(async (client, kind: string | undefined, name: string | undefined, options: ServiceOptions) =>
+    .run(async (client, kind, name, options) =>
       (await import('./service-command.ts')).serviceAddCommand(client, { kind, name }, options),
     );
 }
 
-export function declareNode(program: CliCommand): void {
+export function declareNode(program: CliCommand): CliCommand {
   const node = program
     .command('node')
     .description('list, add, remove or rebuild cluster nodes')
@@ -163,6 +155,7 @@ export function declareNode(program: CliCommand): void {
     .option('--json', 'print JSON')
     .example('node remove n3')
     .runLazily(async () => (await import('./node-command.ts')).nodeRemoveCommand);
+  return node;
 }
 
 export function declareWitness(program: CliCommand): void {
@@ -170,7 +163,7 @@ export function declareWitness(program: CliCommand): void {
     .command('witness')
     .description('add or remove the witness, which gives a two-node cluster its third vote')
     .example('witness add 10.20.0.9');
-  const change = (usage: string, summary: string): CliCommand =>
+  const change = <Usage extends string>(usage: Usage, summary: string) =>
     subcommand(witness, usage, summary).confirmable().option('--force', 'replace an unfinished change');
   change('add <host>', 'set up and test a witness over SSH, and add self-fencing; the services keep running')
     .example('witness add 10.20.0.9')
@@ -187,7 +180,7 @@ export function declareWitness(program: CliCommand): void {
     .runLazily(async () => (await import('./witness-key-command.ts')).witnessKeyCommand);
 }
 
-function withPduOptions(command: CliCommand): CliCommand {
+function withPduOptions<Args extends unknown[], Options>(command: CliCommand<Args, Options>) {
   return command
     .option('--pdu-agent <agent>', 'fence agent of the PDUs (default: fence_apc_snmp)')
     .option('--pdu-user <user>', 'PDU user (omit it for an SNMP community)')

@@ -1,4 +1,5 @@
 /** `picket node add|remove`: prepares the hosts over SSH, and then performs the steps of `picket config apply`. */
+
 import { isProblem, readHost } from '#src/admin/setup/answers.ts';
 import { CLUSTER_FILE, good, supportingFiles } from '#src/admin/setup/cluster-files.ts';
 import { addNode, removeNode } from '#src/admin/setup/edit-nodes.ts';
@@ -35,9 +36,10 @@ import { compareTexts } from '#src/host/text-tools.ts';
 import { POOL_RECORD } from '#src/libvirt/host-paths.ts';
 import { droppedCopies, REPLACE_HOST, removalRefusal } from '#src/preflight/drbd/stranded-copies.ts';
 import { unchanged } from '../shared/if-needed.ts';
+import type { ChangeOptions } from '../shared/subcommand.ts';
 import { awaitMembers } from './await-members.ts';
 import { applyBmcWatchdogs, planBmcWatchdogs } from './bmc-watchdogs.ts';
-import { type ChangeOptions, currentConfig, isAgreed, type Standing } from './change.ts';
+import { currentConfig, isAgreed, type Standing } from './change.ts';
 import { joinHost } from './gather.ts';
 import { gatherFencing } from './gather-fencing.ts';
 import { ignoredOptionLines } from './ignored-options.ts';

@@ -1,4 +1,5 @@
 /** Collects the resources of a new service from the options, this host and interactive prompts. */
+
 import { type Problem, readIp, readName } from '#src/admin/setup/answers.ts';
 import type { Offers } from '#src/admin/setup/offers.ts';
 import {
@@ -10,7 +11,7 @@ import {
 } from '#src/admin/setup/service.ts';
 import { type Asker, askFor, valid } from '#src/apps/cli/shared/ask.ts';
 import { CliError } from '../shared/run.ts';
-import type { ChangeOptions } from './change.ts';
+import type { ChangeOptions } from '../shared/subcommand.ts';
 
 export interface ServiceOptions extends ChangeOptions {
   readonly address?: string;

@@ -8,7 +8,8 @@ import { print } from '#src/apps/cli/shared/terminal.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { candidateIds, noSuchService } from '#src/config/services/no-service.ts';
 import { unchanged } from '../shared/if-needed.ts';
-import { type ChangeOptions, confirmAndApply, currentConfig, validEdit } from './change.ts';
+import type { ChangeOptions } from '../shared/subcommand.ts';
+import { confirmAndApply, currentConfig, validEdit } from './change.ts';
 
 /** Returns exit code 0 once the service is removed on all nodes. */
 export async function serviceRemoveCommand(

@@ -1,11 +1,12 @@
 /** Opens a document of the cluster in an editor until the result is applied. A draft is kept until then. */
+
 import type { StepResult } from '#src/api/types/rolling.ts';
 import { createDraft, type Draft, type DraftKind, findAbandonedDraft } from '#src/host/drafts.ts';
 import { runEditor } from '#src/host/text-tools.ts';
 import { refusalText, reportResult } from '../rolling/steps.ts';
-import type { ChangeOptions } from '../setup/change.ts';
 import { type Asker, agrees } from './ask.ts';
 import { CliError } from './run.ts';
+import type { ChangeOptions } from './subcommand.ts';
 import { printError } from './terminal.ts';
 
 export interface Applied {

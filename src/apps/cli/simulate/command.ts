@@ -1,4 +1,5 @@
 /** `picket simulate`: loads the configuration and the current state, simulates events, and prints the outcome. */
+
 import { isCib } from '#src/admin/import/pacemaker/document.ts';
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';

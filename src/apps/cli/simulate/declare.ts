@@ -1,7 +1,5 @@
 /** Declares `picket simulate`. */
-import type { Command } from 'commander';
-import { type CliCommand, setExitCode } from '../shared/subcommand.ts';
-import type { SimulateOptions } from './command.ts';
+import type { CliCommand } from '../shared/subcommand.ts';
 
 export function declareSimulate(program: CliCommand): void {
   program
@@ -35,9 +33,10 @@ Examples:
   picket simulate --all cib.xml
   picket simulate new.xml "cut link sn of node1" "fence of node1 fails"`,
     )
-    .action(async (file: string | undefined, events: readonly string[], _: unknown, command: Command) => {
-      const { simulateCommand } = await import('./command.ts');
-      const given = file === undefined ? events : [file, ...events];
-      setExitCode(await simulateCommand(given, command.optsWithGlobals<SimulateOptions>()));
-    });
+    .handle(async (file, events, options) =>
+      (await import('./command.ts')).simulateCommand(
+        file === undefined ? events : [file, ...events],
+        options,
+      ),
+    );
 }

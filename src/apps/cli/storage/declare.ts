@@ -1,57 +1,41 @@
 /** Declares `picket disk`, `picket guest create|cdrom|remove`, `picket node rebuild` and `picket drbd resolve|set-link`. */
-import { type Command, Option } from 'commander';
-import type { Access } from '#src/admin/storage/access.ts';
-import type { DirectoryRequest } from '#src/admin/storage/directory-init.ts';
 import type { NewSize } from '#src/admin/storage/disk-grow.ts';
-import type { InitRequest } from '#src/admin/storage/disk-init.ts';
-import type { CdromRequest } from '#src/admin/storage/guest-cdrom.ts';
 import type { GuestRequest } from '#src/admin/storage/guest-create.ts';
-import type { RebuildRequest } from '#src/admin/storage/node-rebuild.ts';
-import type { Placement } from '#src/admin/storage/scope.ts';
 import { declareRestore } from '../backup/declare-restore.ts';
 import { declareSnapshot } from '../backup/declare-snapshot.ts';
 import { type GuestAddOptions, guestAttributes } from '../guest/add.ts';
-import type { ChangeOptions } from '../setup/change.ts';
 import { CliError } from '../shared/run.ts';
-import { type CliCommand, end, IF_NEEDED, subcommand } from '../shared/subcommand.ts';
-import type { OutputOptions } from '../shared/terminal.ts';
-import { each, file, LINK, newName, planned, type Run, repeated, size, withPlacement } from './options.ts';
-import type { ResolveOptions } from './resolve-command.ts';
-import type { Session } from './run-plan.ts';
+import { type CliCommand, IF_NEEDED, planned, subcommand, withClient } from '../shared/subcommand.ts';
+import {
+  each,
+  file,
+  inSession,
+  LINK,
+  newName,
+  repeated,
+  runPlanned,
+  size,
+  withPlacement,
+} from './options.ts';
 
 const NO_SSH_KEYS = "do not set up root's SSH keys for live migration";
 
-/** `guest`, `node` and `drbd` must already be declared. */
-export function declareStorage(program: CliCommand): void {
-  const parent = (name: string): CliCommand => program.commands.find((one) => one.name() === name) ?? program;
-  async function inSession(
-    command: Command,
-    access: Access,
-    work: (session: Session) => Promise<number>,
-    subject = command.args[0],
-  ): Promise<void> {
-    const { withStorage } = await import('./run-plan.ts');
-    const name = [command.parent?.name(), command.name(), subject].filter(Boolean).join(' ');
-    await end(command, (client) => withStorage(client, name, command.opts(), access, work));
-  }
-  const run: Run = async (command, planner, access = 'change', subject = undefined) => {
-    const { runPlan } = await import('./run-plan.ts');
-    await inSession(command, access, (session) => runPlan(session, planner, command.opts()), subject);
-  };
+export function declareStorage(
+  program: CliCommand,
+  guest: CliCommand,
+  node: CliCommand,
+  drbd: CliCommand,
+): void {
   const disk = program
     .command('disk')
     .description('set up storage, and create, attach, grow, verify or remove disks')
     .example('disk list');
-  declareDisk(disk, run);
-  declareGuest(parent('guest'), run);
-  declareSnapshot(parent('guest'), run);
-  declareRestore(parent('guest'), run);
+  declareDisk(disk);
+  declareGuest(guest);
+  declareSnapshot(guest);
+  declareRestore(guest);
 
-  planned(
-    parent('node'),
-    'rebuild <node>',
-    'recreate and resync the DRBD volumes of a replaced server or disk',
-  )
+  planned(node, 'rebuild <node>', 'recreate and resync the DRBD volumes of a replaced server or disk')
     .example('node rebuild node2 --device /dev/sdb')
     .option(
       '--device <path>',
@@ -67,67 +51,66 @@ export function declareStorage(program: CliCommand): void {
       'move the DRBD copies of that node to this one, while the guests keep running',
     )
     .option('--no-ssh-keys', NO_SSH_KEYS)
-    .addOption(
-      new Option(
-        '--pending',
-        'wait until the node has rejoined, and copy only the disks and CD images that were created without it',
-      ).conflicts(['device', 'acceptOutdated', 'replaces']),
+    .option(
+      '--pending',
+      'wait until the node has rejoined, and copy only the disks and CD images that were created without it',
     )
-    .action(async (node: string, options: RebuildRequest, command: Command) => {
+    .conflicts('device', 'acceptOutdated', 'replaces')
+    .handle(async (name, options, command) => {
       if (options.pending === true) {
         const { waitForNode } = await import('./wait-for-node.ts');
-        await end(command, (client) => waitForNode(client, node).then(() => 0));
+        await withClient(command, (client) => waitForNode(client, name).then(() => 0));
       }
       const { planNodeRebuild } = await import('#src/admin/storage/node-rebuild.ts');
-      await run(
+      return runPlanned(
         command,
-        (cluster) => planNodeRebuild(cluster, node, options),
+        (cluster) => planNodeRebuild(cluster, name, options),
         options.replaces === undefined ? 'change' : 'change-degraded',
       );
     });
 
-  planned(parent('drbd'), 'resolve <resource>', 'compare the two sides of a split brain, and discard one')
+  planned(drbd, 'resolve <resource>', 'compare the two sides of a split brain, and discard one')
     .example('drbd resolve web0')
     .option('--discard <node>', 'node whose changes are discarded')
     .option('--no-snapshot', 'do not keep an LVM snapshot of the discarded copy')
-    .action(async (name: string, options: ResolveOptions, command: Command) => {
+    .handle(async (name, options, command) => {
       const { resolveSplitBrain } = await import('./resolve-command.ts');
-      await inSession(command, 'change', (session) => resolveSplitBrain(session, name, options));
+      return inSession(command, 'change', (session) => resolveSplitBrain(session, name, options));
     });
 
   planned(
-    parent('drbd'),
+    drbd,
     'set-link <link>',
     'move replication and migration to another link, while the guests keep running',
   )
     .example('drbd set-link eno2')
-    .action(async (link: string, _options: unknown, command: Command) => {
+    .handle(async (link, _, command) => {
       const { planSetLink } = await import('#src/admin/storage/set-link.ts');
-      await run(command, (cluster) => planSetLink(cluster, link));
+      return runPlanned(command, (cluster) => planSetLink(cluster, link));
     });
 
   program
     .command('storage-helper', { hidden: true })
     .description('execute the requests of a storage command from standard input')
-    .action(async () => {
+    .handle(async () => {
       if (process.stdin.isTTY) throw new CliError('this command is internal; see picket disk --help', 2);
       await (await import('#src/host/remote/server.ts')).serveRemoteHost();
+      return 0;
     });
 }
 
-type DiskOptions = Placement & { readonly size: number; readonly attach?: string };
-
-function declareDisk(disk: CliCommand, run: Run): void {
+function declareDisk(disk: CliCommand): void {
   planned(disk, 'init', 'set up an empty disk of each node, or a shared directory, as storage for guests')
     .example('disk init /dev/sdb')
     .argument(
       '[device...]',
       'empty disk or partition (NODE=PATH for a single node), or a directory that all nodes mount; omit it if the volume group exists',
     )
-    .addOption(
-      new Option('--design <name>', 'a DRBD device for each guest, files on GFS2, or a shared volume group')
-        .choices(['drbd', 'gfs2', 'clvm'])
-        .default('drbd'),
+    .choiceOption(
+      '--design <name>',
+      'a DRBD device for each guest, files on GFS2, or a shared volume group',
+      ['drbd', 'gfs2', 'clvm'],
+      'drbd',
     )
     .option('--vg <name>', 'name of the local volume group on each node', newName, 'vg0')
     .option(
@@ -138,7 +121,7 @@ function declareDisk(disk: CliCommand, run: Run): void {
     .option('--link <name>', LINK)
     .option('--no-ssh-keys', NO_SSH_KEYS)
     .option('--no-lock-check', "accept a directory on which QEMU's locks do not reach the other nodes")
-    .action(async (devices: readonly string[], options: InitRequest & DirectoryRequest, command: Command) => {
+    .handle(async (devices, options, command) => {
       const directory = devices.find((path) => /^\/(?!dev\/)./.test(path));
       if (directory !== undefined) {
         if (
@@ -150,17 +133,17 @@ function declareDisk(disk: CliCommand, run: Run): void {
             2,
           );
         const { planDirectoryInit } = await import('#src/admin/storage/directory-init.ts');
-        return run(command, (cluster) => planDirectoryInit(cluster, file(directory), options));
+        return runPlanned(command, (cluster) => planDirectoryInit(cluster, file(directory), options));
       }
       if (options.design === 'drbd' && (options.size ?? options.link) !== undefined)
         throw new CliError('--size and --link require --design gfs2 or clvm', 2);
       const { planDiskInit } = await import('#src/admin/storage/disk-init.ts');
-      await run(command, (cluster) => planDiskInit(cluster, devices, options));
+      return runPlanned(command, (cluster) => planDiskInit(cluster, devices, options));
     });
 
   subcommand(disk, 'list', 'list the disks, their users and the free space')
     .example('disk list')
-    .run(async (client, { json = false }: OutputOptions) => {
+    .run(async (client, { json = false }) => {
       const { withCluster } = await import('./connect.ts');
       const { listDisks } = await import('./list-command.ts');
       return withCluster(client, 'list', async (current) => listDisks(await current(), json));
@@ -172,17 +155,13 @@ function declareDisk(disk: CliCommand, run: Run): void {
     .argument('<name>', 'name of the new disk', newName)
     .requiredOption('--size <size>', 'size of the disk, such as 20G', size)
     .option(...IF_NEEDED)
-    .addOption(
-      new Option('--attach <guest>', 'attach the disk to this guest, even while it is running').conflicts([
-        'domain',
-        'peer',
-      ]),
-    )
-    .action(async (name: string, options: DiskOptions, command: Command) => {
+    .option('--attach <guest>', 'attach the disk to this guest, even while it is running')
+    .conflicts('domain', 'peer')
+    .handle(async (name, options, command) => {
       const { attach } = options;
       const { planDiskCreate } = await import('#src/admin/storage/disk-create.ts');
       const { planDiskAttach } = await import('#src/admin/storage/disk-attach.ts');
-      await run(
+      return runPlanned(
         command,
         (cluster) =>
           attach === undefined
@@ -194,9 +173,9 @@ function declareDisk(disk: CliCommand, run: Run): void {
 
   planned(disk, 'attach <disk> <guest>', 'attach an existing disk to a guest, even while it is running')
     .example('disk attach data0 web0')
-    .action(async (name: string, guest: string, _options: unknown, command: Command) => {
+    .handle(async (name, guest, _, command) => {
       const { planDiskAttach } = await import('#src/admin/storage/disk-attach.ts');
-      await run(command, (cluster) => planDiskAttach(cluster, name, guest));
+      return runPlanned(command, (cluster) => planDiskAttach(cluster, name, guest));
     });
 
   planned(disk, 'grow <disk>', 'grow a disk, even while its guest is running')
@@ -206,29 +185,27 @@ function declareDisk(disk: CliCommand, run: Run): void {
       'new size, such as 30G, or the amount to add, such as +10G',
       (text): NewSize => ({ bytes: size(text.replace(/^\+/, '')), isRelative: text.startsWith('+') }),
     )
-    .action(async (name: string, wanted: NewSize, _options: unknown, command: Command) => {
+    .handle(async (name, wanted, _, command) => {
       const { planDiskGrow } = await import('#src/admin/storage/disk-grow.ts');
-      await run(command, (cluster) => planDiskGrow(cluster, name, wanted));
+      return runPlanned(command, (cluster) => planDiskGrow(cluster, name, wanted));
     });
 
   planned(disk, 'verify [disk...]', 'compare the DRBD copies, and report blocks that differ')
     .example('disk verify web0')
-    .action(async (names: readonly string[], _options: unknown, command: Command) => {
+    .handle(async (names, _, command) => {
       const { planDiskVerify } = await import('#src/admin/storage/disk-verify.ts');
-      await run(command, (cluster) => planDiskVerify(cluster, names), 'read');
+      return runPlanned(command, (cluster) => planDiskVerify(cluster, names), 'read');
     });
 
   planned(disk, 'remove <disk>', 'delete an unused disk and its data')
     .example('disk remove data0')
     .option(...IF_NEEDED)
-    .action(async (name: string, _options: unknown, command: Command) => {
+    .handle(async (name, options, command) => {
       const { planDiskRemove } = await import('#src/admin/storage/disk-remove.ts');
-      await run(command, (cluster) => planDiskRemove(cluster, name, command.opts()));
+      return runPlanned(command, (cluster) => planDiskRemove(cluster, name, options));
     });
 }
 
-type CdromOptions = CdromRequest & { readonly eject?: boolean };
-type RemoveOptions = ChangeOptions & { readonly deleteDisk?: readonly string[] };
 type CreateOptions = Omit<GuestRequest, 'disk' | 'cdrom'> &
   GuestAddOptions & {
     readonly disk?: readonly number[];
@@ -261,7 +238,7 @@ function guestRequest(
   };
 }
 
-function declareGuest(guest: CliCommand, run: Run): void {
+function declareGuest(guest: CliCommand): void {
   const create = planned(guest, 'create', 'create a guest with a replicated disk, and start it')
     .example('guest create web0 --memory 4G --disk 20G --image debian.qcow2 --ssh-key ~/.ssh/id_ed25519.pub')
     .argument('<name>', 'name of the new guest and its disk', newName)
@@ -271,30 +248,21 @@ function declareGuest(guest: CliCommand, run: Run): void {
     .option('--image <file>', 'disk image to copy to the first disk, in any format that qemu-img reads', file)
     .option('--cdrom <file>', 'ISO image of an installer or of drivers; repeatable', each(file))
     .option('--pxe', 'boot from the network while the disk is empty')
-    .addOption(
-      new Option(
-        '--location <url>',
-        'installation tree of a Linux distribution, as for virt-install',
-      ).conflicts(['image', 'pxe']),
-    )
+    .option('--location <url>', 'installation tree of a Linux distribution, as for virt-install')
+    .conflicts('image', 'pxe')
     .option('--extra-args <text>', 'kernel parameters for the installer of --location')
     .option(
       '--no-image-check',
       'accept an image or cloud-init file that is not recognized or appears damaged',
     )
-    .addOption(
-      new Option('--use-disk <name>', 'use an existing disk and its data; repeatable')
-        .argParser(repeated)
-        .conflicts(['disk', 'image', 'pool', 'link']),
+    .option('--use-disk <name>', 'use an existing disk and its data; repeatable', repeated)
+    .conflicts('disk', 'image', 'pool', 'link')
+    .option(
+      '--ssh-key <file>',
+      "public key for the image's default user, passed to cloud-init; repeatable",
+      each(file),
     )
-    .addOption(
-      new Option(
-        '--ssh-key <file>',
-        "public key for the image's default user, passed to cloud-init; repeatable",
-      )
-        .argParser(each(file))
-        .conflicts('metaData'),
-    )
+    .conflicts('metaData')
     .option('--user-data <file>', 'cloud-init user data', file)
     .option(
       '--meta-data <file>',
@@ -310,26 +278,23 @@ function declareGuest(guest: CliCommand, run: Run): void {
       repeated,
     )
     .option('--osinfo <name>', 'operating system, as for virt-install (default: linux2022)')
-    .addOption(
-      new Option('--bus <name>', 'disk bus (default: virtio, or sata if --osinfo lacks that driver)').choices(
-        ['virtio', 'sata'],
-      ),
-    )
-    .addOption(
-      new Option(
-        '--firmware <type>',
-        'firmware (default: uefi if the image or --osinfo requires it)',
-      ).choices(['bios', 'uefi']),
-    );
+    .choiceOption('--bus <name>', 'disk bus (default: virtio, or sata if --osinfo lacks that driver)', [
+      'virtio',
+      'sata',
+    ])
+    .choiceOption('--firmware <type>', 'firmware (default: uefi if the image or --osinfo requires it)', [
+      'bios',
+      'uefi',
+    ]);
   withPlacement(create)
     .option('--alive <check>', 'liveness check: agent, tcp:ADDRESS:PORT or ping:ADDRESS')
     .option('--set <name=value...>', 'set attributes in cluster.xml, such as priority=10')
     .option(...IF_NEEDED)
     .option('--force', 'create the guest even if a node lacks the memory or fails another check')
-    .action(async (name: string, extra: readonly string[], options: CreateOptions, command: Command) => {
+    .handle(async (name, extra, options, command) => {
       const request = guestRequest(options, extra);
       const { planGuestCreate } = await import('#src/admin/storage/guest-create.ts');
-      await run(command, (cluster) => planGuestCreate(cluster, name, request), 'change-degraded');
+      return runPlanned(command, (cluster) => planGuestCreate(cluster, name, request), 'change-degraded');
     });
 
   planned(guest, 'cdrom <name>', 'insert or eject a CD, even while the guest is running')
@@ -339,19 +304,21 @@ function declareGuest(guest: CliCommand, run: Run): void {
     .option('--drive <target>', 'CD drive, such as sdb (default: the first empty one, or the only one)')
     .option('--force', 'change the CD even if the guest has locked the drive')
     .option('--no-image-check', 'accept an image that is not recognized or appears incomplete')
-    .action(async (name: string, image: string | undefined, options: CdromOptions, command: Command) => {
+    .handle(async (name, image, options, command) => {
       if ((image === undefined) !== (options.eject === true))
         throw new CliError('specify either an ISO image or --eject', 2);
       const { planGuestCdrom } = await import('#src/admin/storage/guest-cdrom.ts');
-      await run(command, (cluster) => planGuestCdrom(cluster, name, image, options));
+      return runPlanned(command, (cluster) => planGuestCdrom(cluster, name, image, options));
     });
 
   planned(guest, 'remove <name>', 'shut down and undefine a guest, and keep its disks')
     .example('guest remove web0 --delete-disk web0')
     .option('--delete-disk <name>', 'also delete this disk of the guest; repeatable', repeated)
     .option(...IF_NEEDED)
-    .action(async (name: string, options: RemoveOptions, command: Command) => {
+    .handle(async (name, options, command) => {
       const { planGuestRemove } = await import('#src/admin/storage/guest-remove.ts');
-      await run(command, (cluster) => planGuestRemove(cluster, name, options.deleteDisk ?? [], options));
+      return runPlanned(command, (cluster) =>
+        planGuestRemove(cluster, name, options.deleteDisk ?? [], options),
+      );
     });
 }

@@ -4,11 +4,30 @@ import { type Command, InvalidArgumentError } from 'commander';
 import type { Access } from '#src/admin/storage/access.ts';
 import { parseName, parseSize } from '#src/admin/storage/values.ts';
 import { errorMessage } from '#src/base/ports.ts';
-import { type CliCommand, subcommand } from '../shared/subcommand.ts';
-import type { Planner } from './run-plan.ts';
+import { type CliCommand, withClient } from '../shared/subcommand.ts';
+import type { Planner, Session } from './run-plan.ts';
 
 /** `subject` replaces the first argument in the status. */
-export type Run = (command: Command, planner: Planner, access?: Access, subject?: string) => Promise<void>;
+export async function inSession(
+  command: Command,
+  access: Access,
+  work: (session: Session) => Promise<number>,
+  subject = command.args[0],
+): Promise<number> {
+  const { withStorage } = await import('./run-plan.ts');
+  const name = [command.parent?.name(), command.name(), subject].filter(Boolean).join(' ');
+  return withClient(command, (client) => withStorage(client, name, command.opts(), access, work));
+}
+
+export async function runPlanned(
+  command: Command,
+  planner: Planner,
+  access: Access = 'change',
+  subject?: string,
+): Promise<number> {
+  const { runPlan } = await import('./run-plan.ts');
+  return inSession(command, access, (session) => runPlan(session, planner, command.opts()), subject);
+}
 
 function checked<T>(parse: (text: string) => T): (text: string) => T {
   return (text) => {
@@ -32,11 +51,9 @@ export const each =
   (text: string, earlier: readonly T[] = []): readonly T[] => [...earlier, parse(text)];
 export const LINK = 'heartbeat link that DRBD replicates over (default: the replication link)';
 
-export function planned(parent: CliCommand, usage: string, summary: string): CliCommand {
-  return subcommand(parent, usage, summary).confirmable('show the plan, and change nothing');
-}
-
-export function withPlacement(command: CliCommand): CliCommand {
+export function withPlacement<Args extends unknown[], Options>(
+  command: CliCommand<Args, Options>,
+): CliCommand<Args, Options & Readonly<Partial<Record<'pool' | 'domain' | 'peer' | 'link', string>>>> {
   return command
     .option('--pool <name>', 'volume group or directory for the disk; see picket disk list')
     .option('--domain <name>', 'failover domain')

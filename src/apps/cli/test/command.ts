@@ -1,12 +1,7 @@
 /** Declares `picket test` and its subcommands, whose code is loaded on demand. */
-import { Argument, type Command } from 'commander';
-import { createControlClient } from '#src/api/client.ts';
-import { CliError, explain } from '../shared/run.ts';
-import { socketPath } from '../shared/socket-path.ts';
-import { type CliCommand, setExitCode, subcommand } from '../shared/subcommand.ts';
-import { type OutputOptions, printJson } from '../shared/terminal.ts';
+import { CliError } from '../shared/run.ts';
+import { type CliCommand, subcommand } from '../shared/subcommand.ts';
 import type { TestOperation } from './noop.ts';
-import type { TestRunOptions } from './run.ts';
 
 const OPERATIONS: readonly TestOperation[] = ['start', 'stop', 'status'];
 const SUMMARIES: Readonly<Record<TestOperation, string>> = {
@@ -22,21 +17,17 @@ export function declareTest(program: CliCommand): void {
     .example('test noop start ./cluster.xml service:web');
 
   subcommand(test, 'noop', 'show what starting or stopping a service would do, without doing it')
-    .addArgument(new Argument('<operation>').choices(OPERATIONS))
+    .choiceArgument('<operation>', OPERATIONS)
     .argument('<file>')
     .argument('<service>')
     .example('test noop start ./cluster.xml service:web')
-    .action(async (op: TestOperation, file: string, service: string, options: OutputOptions) => {
-      const { testNoop } = await import('./noop.ts');
-      setExitCode(await withJsonErrors(options, () => testNoop(op, file, service, options)));
-    });
+    .run(async (_, op, file, service, options) =>
+      (await import('./noop.ts')).testNoop(op, file, service, options),
+    );
 
   subcommand(test, 'delta <old> <new>', 'show what changing from one file to another would stop and start')
     .example('test delta /etc/picket/cluster.xml ./cluster.xml')
-    .action(async (before: string, after: string, options: OutputOptions) => {
-      const { testDelta } = await import('./delta.ts');
-      setExitCode(await withJsonErrors(options, () => testDelta(before, after, options)));
-    });
+    .run(async (_, before, after, options) => (await import('./delta.ts')).testDelta(before, after, options));
 
   for (const op of OPERATIONS) {
     subcommand(test, `${op} [file] [service]`, SUMMARIES[op])
@@ -47,35 +38,13 @@ export function declareTest(program: CliCommand): void {
         'after',
         `\nIf no file is specified, the active cluster.xml is used.\n\nExample:\n  picket test ${op} ./cluster.xml service:web`,
       )
-      .action(
-        async (
-          first: string | undefined,
-          second: string | undefined,
-          options: TestRunOptions,
-          command: Command,
-        ) => {
-          const [file, service] = second === undefined ? [undefined, first] : [first, second];
-          if (service === undefined)
-            throw new CliError(`specify a service: picket test ${op} [FILE] SERVICE`, 2);
-          const { testRun } = await import('./run.ts');
-          const { socket } = command.optsWithGlobals<{ readonly socket?: string }>();
-          if (options.run !== undefined && !options.run.startsWith('/'))
-            throw new CliError('--run requires an absolute path', 2);
-          const client = createControlClient(socketPath(socket));
-          setExitCode(
-            await withJsonErrors(options, () => testRun(op, file, service, { ...options, client })),
-          );
-        },
-      );
-  }
-}
-
-/** Runs `work`. With --json, a failure is also printed as JSON. */
-async function withJsonErrors({ json }: OutputOptions, work: () => Promise<number>): Promise<number> {
-  try {
-    return await work();
-  } catch (error) {
-    if (json === true) printJson({ ok: false, kind: 'error', error: explain(error) });
-    throw error;
+      .run(async (client, first, second, options) => {
+        const [file, service] = second === undefined ? [undefined, first] : [first, second];
+        if (service === undefined)
+          throw new CliError(`specify a service: picket test ${op} [FILE] SERVICE`, 2);
+        if (options.run !== undefined && !options.run.startsWith('/'))
+          throw new CliError('--run requires an absolute path', 2);
+        return (await import('./run.ts')).testRun(op, file, service, { ...options, client });
+      });
   }
 }

@@ -1,4 +1,5 @@
 /** `picket web`: prints a link to this node's web page, and starts picket-web if it is not running. */
+
 import { askForLink, type Link, type LinkRequest, webPlaces } from '#src/api/web-links.ts';
 import { type Millis, pause, readText } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';

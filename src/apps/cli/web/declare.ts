@@ -1,7 +1,5 @@
 /** Declares `picket web`. */
-import { type Command, Option } from 'commander';
-import { type CliCommand, setExitCode } from '../shared/subcommand.ts';
-import type { WebOptions } from './command.ts';
+import type { CliCommand } from '../shared/subcommand.ts';
 
 export function declareWeb(program: CliCommand): void {
   program
@@ -11,13 +9,13 @@ export function declareWeb(program: CliCommand): void {
     .option('--read-only', 'create a read-only link')
     .option('--look', 'the same as --read-only')
     .option('--hours <number>', 'hours until the link expires', '12')
-    .addOption(new Option('--list', 'list the valid links').conflicts(['revoke', 'name']))
-    .addOption(
-      new Option(
-        '--revoke [id-or-name]',
-        'revoke the links with this ID or name, or all links that this node has issued',
-      ).conflicts('name'),
+    .option('--list', 'list the valid links')
+    .conflicts('revoke', 'name')
+    .option(
+      '--revoke [id-or-name]',
+      'revoke the links with this ID or name, or all links that this node has issued',
     )
+    .conflicts('name')
     .option('--all', 'with --revoke, also revoke the named links that other nodes have issued')
     .option(
       '--listen <address:port>',
@@ -27,8 +25,5 @@ export function declareWeb(program: CliCommand): void {
     .option('--key <file>', 'private key of that certificate, in PEM format')
     .option('--json', 'print JSON')
     .example('web', 'web --name alice --read-only --hours 720', 'web --revoke alice')
-    .action(async (_options: unknown, command: Command) => {
-      const { webCommand } = await import('./command.ts');
-      setExitCode(await webCommand(command.optsWithGlobals<WebOptions>()));
-    });
+    .handle(async (options) => (await import('./command.ts')).webCommand(options));
 }
