@@ -1,11 +1,13 @@
 /** The results of `picket node rebuild`, `picket disk verify` and `picket drbd resolve`. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import type { Plan } from '#src/admin/storage/plan.ts';
+import { runPlan } from '#src/apps/cli/storage/run-plan.ts';
 import { diskVerify, drbdResolve, guestCreate, nodeRebuild } from './commands.ts';
 import { adjust } from './model/drbd.ts';
 import { volumeAt } from './model/lvm.ts';
 import { replicaOf, replicate } from './model/replication.ts';
 import { run } from './model/run.ts';
-import { GIB } from './model/state.ts';
+import { GIB, type World } from './model/state.ts';
 import {
   addVolume,
   bareWorld,
@@ -211,7 +213,71 @@ test('drbd resolve names the remedy if it was interrupted while DRBD 9 had no pe
   expect(contentsOf(world, 'spare')).toEqual(['changes of node1', 'changes of node1']);
 });
 
+/** Runs `picket drbd resolve web --discard node2`, and presses Ctrl-C as soon as `isDue`. Returns the error. */
+async function interruptedResolve(world: World, isDue: () => boolean): Promise<unknown> {
+  const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  onTestFinished(() => stderr.mockRestore());
+  let pending: Plan['pending'];
+  let error: unknown;
+  let hasPressed = false;
+  const result = () => ({ ok: true, message: '' });
+  const faults = {
+    isDisconnected: false,
+    observe(): void {
+      if (hasPressed || !isDue()) return;
+      hasPressed = true;
+      process.emit('SIGINT');
+      // The signal also terminates ssh and the helpers.
+      faults.isDisconnected = true;
+    },
+  };
+  await run(
+    world,
+    async (cluster) => {
+      const session = {
+        current: async () => cluster,
+        cancelAfterward(given: typeof pending) {
+          pending = given;
+        },
+      };
+      error = await runPlan(session, drbdResolve('web', 'node2'), { yes: true }).catch(
+        (thrown: unknown) => thrown,
+      );
+      return { steps: [], result };
+    },
+    faults,
+  );
+  await succeed(world, async (cluster) => ({
+    steps: [{ text: '', run: async () => pending?.cancel(cluster) }],
+    result,
+  }));
+  return error;
+}
+
 describe.each([8, 9] as const)('drbd resolve on DRBD %i', (drbdVersion) => {
+  test('discards nothing when the link recovers after Ctrl-C', async () => {
+    const world = Object.assign(await populatedWorld(), { drbdVersion });
+    splitBrain(world);
+    cutLink(world);
+    const error = await interruptedResolve(
+      world,
+      () => world.hosts[1].resources.get('web')?.discards === true,
+    );
+    world.isLinkUp = true;
+    for (const host of world.hosts) adjust(world, host, 'web');
+    replicate(world);
+    expect(contentsOf(world, 'web')).toEqual(['changes of node1', 'changes of node2']);
+    expect(error).toMatchObject({ exitCode: 130 });
+  });
+
+  test('stays connected after Ctrl-C during the resync', async () => {
+    const world = Object.assign(await populatedWorld(), { drbdVersion });
+    splitBrain(world);
+    const network = () => world.hosts[1].resources.get('web')?.network;
+    expect(await interruptedResolve(world, () => network() === 'Connected')).toMatchObject({ exitCode: 130 });
+    expect(network()).toBe('Connected');
+  });
+
   test('cancels an interrupted request to discard the other copy', async () => {
     const world = Object.assign(await populatedWorld(), { drbdVersion });
     splitBrain(world, 'spare');

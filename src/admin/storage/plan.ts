@@ -4,7 +4,7 @@
  */
 import { ControlError } from '#src/api/client-error.ts';
 import { type Clock, errorMessage, type Millis, pause } from '#src/base/ports.ts';
-import { fail, type Node, namesOf } from './node.ts';
+import { type Cluster, fail, type Node, namesOf } from './node.ts';
 
 export type Report = (line: string) => void;
 
@@ -32,6 +32,8 @@ export interface Plan {
   readonly destroys?: string;
   /** Follows the error of a step, if the same arguments would not continue this plan. */
   readonly remedy?: (error: unknown) => Promise<string>;
+  /** A request that would take effect after an interrupted command has ended. `warning` is shown if `cancel` fails. */
+  readonly pending?: { readonly warning: string; cancel(cluster: Cluster): Promise<unknown> };
   /** Called after the last step. Further fields appear in the JSON output. */
   result(): { readonly ok: boolean; readonly message: string };
 }

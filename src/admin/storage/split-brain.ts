@@ -128,7 +128,7 @@ function planDiscard(
     // An earlier, interrupted command may have requested to discard the other copy. A Primary has no such request.
     if (kept.side.role !== 'Primary') await cancelDiscard(kept, name);
     await lost.run(['drbdadm', 'connect', '--discard-my-data', name]);
-    report('DRBD now discards that copy as soon as it connects, even if you interrupt this command');
+    report('DRBD now discards that copy as soon as it connects. Until then, Ctrl-C cancels the request');
     await adjust(kept, name);
     await waitFor(cluster.clock, CONNECT_MS, async () =>
       isConnected(await statusOf(lost, name))
@@ -147,11 +147,13 @@ function planDiscard(
       {
         text: `Discard the changes on ${lost.name}, and reconnect DRBD ${name}`,
         run: discard,
+        isLong: true,
         undo: () => cancelDiscard(lost, name),
       },
       {
         text: `Resync ${name} from ${kept.name}`,
         commits: true,
+        isLong: true,
         run: (report) => followResync(cluster, lost, name, report, changed),
       },
     ],
@@ -160,6 +162,15 @@ function planDiscard(
       `The changes on ${lost.name} (${sizeText(lost.side.changedBytes)}) will be ${snapshot ? 'kept only in the snapshot' : 'lost'}.`,
     ],
     destroys: lost.name,
+    pending: {
+      warning: `DRBD may still discard the changes on ${lost.name} when it connects. To prevent that, run there: drbdadm ${traitsOf(lost).remembersDiscard ? 'del-peer' : 'disconnect'} ${name}`,
+      async cancel(current) {
+        const { copies } = requireResource(await surveyNodes(current), name);
+        const copy = findNode(copies, lost.name) ?? fail(`${lost.name} is offline`);
+        // Once DRBD has connected, the changes are gone, and the resync must finish.
+        if (!isConnected(copy.status)) await cancelDiscard(copy, name);
+      },
+    },
     result: success(`DRBD ${name} is in sync again, with the data of ${kept.name}${saved}`),
   };
 }

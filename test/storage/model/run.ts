@@ -23,6 +23,8 @@ const PROGRAMS = new Map(
 export interface Faults {
   /** Every call fails after this many changes. */
   readonly crashAfter?: number;
+  /** Every call fails while this is set. */
+  readonly isDisconnected?: boolean;
   /** Only the change with this index fails. */
   readonly failAt?: number;
   /** A shutdown begins during the first change that matches, and that change never finishes. */
@@ -57,7 +59,7 @@ export async function run(world: World, planner: Planner, faults: Faults = {}): 
   async function admit(node: string, change?: string): Promise<void> {
     // A request to picketd is never part of a concurrent step, and virtual time would race ahead while it waits.
     if (change?.startsWith('picket ') === false && node === faults.slow) await setImmediate();
-    if (changes.length === faults.crashAfter) fail('injected crash');
+    if (faults.isDisconnected || changes.length === faults.crashAfter) fail('injected crash');
     if (change === undefined) return;
     faults.observe?.();
     if (changes.push(`${node}: ${change}`) - 1 === faults.failAt) fail('injected failure');

@@ -6,7 +6,7 @@ import { oneLine } from '#src/base/safe-text.ts';
 import { printError } from './terminal.ts';
 
 /** The exit code that a shell reports after Ctrl-C. */
-const INTERRUPTED = 130;
+export const INTERRUPTED = 130;
 
 interface ProgressOptions {
   /** Shows nothing, not even a forced power-off. */
@@ -41,9 +41,24 @@ export async function withProgress<T>(
   }
 }
 
+let isDeferred = false;
+
+/** Ctrl-C during `work` calls `stop`, and does not exit, so that the command can clean up. */
+export async function deferInterrupt<T>(stop: () => void, work: () => Promise<T>): Promise<T> {
+  isDeferred = true;
+  process.on('SIGINT', stop);
+  try {
+    return await work();
+  } finally {
+    process.off('SIGINT', stop);
+    isDeferred = false;
+  }
+}
+
 /** Prints the advice and exits if the operator presses Ctrl-C during `work`. */
 export async function whenInterrupted<T>(advice: string, work: () => Promise<T>): Promise<T> {
   const onInterrupt = (): void => {
+    if (isDeferred) return;
     printError(`Interrupted. ${advice}`);
     process.exit(INTERRUPTED);
   };

@@ -6,13 +6,14 @@ import { execute, type Plan } from '#src/admin/storage/plan.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { askToContinue, confirm } from '#src/apps/cli/shared/confirm.ts';
 import { sameJson } from '#src/base/json.ts';
-import { type Clock, type Millis, pause } from '#src/base/ports.ts';
+import { type Clock, errorMessage, type Millis, pause } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { withOperation } from '../rolling/operation.ts';
 import { refusalText, runSteps } from '../rolling/steps.ts';
-import type { ChangeOptions } from '../setup/change.ts';
+import { deferInterrupt, INTERRUPTED, whenInterrupted } from '../shared/progress.ts';
 import { CliError } from '../shared/run.ts';
+import type { ChangeOptions } from '../shared/subcommand.ts';
 import { print, printError } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 import { withCluster } from './connect.ts';
@@ -28,6 +29,8 @@ export interface Session {
   readonly beforeStep?: () => Promise<void>;
   /** Runs during the steps, until either side aborts `over`. */
   readonly watch?: (over: AbortController) => Promise<void>;
+  /** Ctrl-C also ends the connections to the nodes, so the request is canceled through new ones. */
+  readonly cancelAfterward?: (pending: Plan['pending']) => void;
 }
 
 /** `command` is the name of the command, which the status shows while it changes something. */
@@ -48,6 +51,7 @@ export function withStorage(
     }
     // The record is taken only with the first step, so that an open prompt does not block the cluster.
     await enter(true);
+    let pending: Plan['pending'];
     return withCluster(
       client,
       access,
@@ -56,10 +60,23 @@ export function withStorage(
           current: async () => ({ ...(await current()), applyWithRestarts }),
           beforeStep: enter,
           watch: (over) => watchForStop(client, createClock(), over),
+          cancelAfterward(given) {
+            pending = given;
+          },
         }),
       options.dryRun !== true,
-    );
+    ).finally(() => pending && cancel(client, pending));
   });
+}
+
+async function cancel(client: ControlClient, pending: NonNullable<Plan['pending']>): Promise<void> {
+  try {
+    await whenInterrupted(pending.warning, () =>
+      withCluster(client, 'online', async (current) => pending.cancel(await current()), true),
+    );
+  } catch (error) {
+    throw new CliError(`${errorMessage(error)}\n${pending.warning}`);
+  }
 }
 
 /** An open disk would make the stop of shared storage fail. A daemon that does not respond is no reason to end a copy. */
@@ -81,7 +98,7 @@ export async function watchForStop(
 }
 
 export async function runPlan(
-  { current, beforeStep, watch }: Session,
+  { current, beforeStep, watch, cancelAfterward }: Session,
   planner: Planner,
   { json, dryRun = false, yes }: ChangeOptions,
 ): Promise<number> {
@@ -112,7 +129,17 @@ export async function runPlan(
     }
     const over = new AbortController();
     void watch?.(over);
-    await execute(plan, (line) => printError(line), beforeStep, over.signal).finally(() => over.abort());
+    const interrupt = (): void =>
+      over.abort(new CliError('interrupted. To finish the change, run the same command again', INTERRUPTED));
+    const run = (): Promise<void> => execute(plan, (line) => printError(line), beforeStep, over.signal);
+    try {
+      await (plan.pending === undefined ? run() : deferInterrupt(interrupt, run));
+    } catch (error) {
+      if (over.signal.aborted) cancelAfterward?.(plan.pending);
+      throw error;
+    } finally {
+      over.abort();
+    }
   } else if (json !== true) for (const text of warnings) printError(`Warning: ${oneLine(text)}`);
   const result = plan.result();
   const changed = plan.steps.some(({ changesNothing }) => !changesNothing);
