@@ -1,7 +1,10 @@
 /** A pair with DRBD and a shared directory, which is not always mounted. */
+
 import { expect, test } from 'vitest';
 import { planGuestImport } from '#src/admin/storage/copies/guest-import.ts';
 import { markerOf } from '#src/admin/storage/designs/directory.ts';
+import { planDirectoryInit } from '#src/admin/storage/directory-init.ts';
+import type { Node } from '#src/admin/storage/node.ts';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import { POOL_RECORD } from '#src/libvirt/host-paths.ts';
 import { diskAttach, diskCreate, diskGrow, guestCreate, guestRemove } from './commands.ts';
@@ -55,4 +58,36 @@ test('a repeated attachment with another pool is refused', async () => {
   const world = await withPool();
   expect((await succeed(world, diskAttach('data', 'web', '1G', ROOT))).changes).toEqual([]);
   expect((await run(world, diskAttach('data', 'web', '1G', 'vg0'))).message).toContain(`exists in ${ROOT}`);
+});
+
+test.each([
+  ['nfs4', 'virt_use_nfs --> off\n', ['node2: setsebool -P virt_use_nfs on']],
+  ['nfs', 'virt_use_nfs --> off\n', ['node2: setsebool -P virt_use_nfs on']],
+  ['nfs4', 'virt_use_nfs --> on\n', []],
+  ['nfs4', '', []],
+  ['ceph', 'virt_use_nfs --> off\n', []],
+])('disk init on %s, where getsebool prints %j on node2, runs %j', async (type, output, expected) => {
+  const commands: string[] = [];
+  const withSelinux = (node: Node): Node => ({
+    ...node,
+    async attempt(argv) {
+      if (argv[0] === 'getsebool')
+        return { code: 0, stdout: node.name === 'node2' ? output : 'virt_use_nfs --> on\n', stderr: '' };
+      return argv[0] === 'stat' ? { code: 0, stdout: '', stderr: '' } : node.attempt(argv);
+    },
+    async run(argv) {
+      if (argv[0] === 'findmnt') return `${type}\n`;
+      if (argv[0] !== 'setsebool') return node.run(argv);
+      commands.push(`${node.name}: ${argv.join(' ')}`);
+      return '';
+    },
+  });
+  await succeed(await populatedWorld('drbd'), async (cluster) => {
+    const plan = await planDirectoryInit({ ...cluster, nodes: cluster.nodes.map(withSelinux) }, ROOT, {
+      sshKeys: false,
+    });
+    // The model cannot test locks and permissions.
+    return { ...plan, steps: plan.steps.filter(({ changesNothing }) => !changesNothing) };
+  });
+  expect(commands).toEqual(expected);
 });
