@@ -15,7 +15,7 @@ export interface Observer {
   /** Follows the node's events since its boot. Call this after each `start`. */
   attach(node: LocalNode): void;
   onSeen(listener: (seen: Seen) => void): void;
-  /** Resolves as soon as `found` returns a value, now or after a later event. Rejects after `deadline` ms. */
+  /** Polls until `found` returns a value. Rejects after `deadline` ms. */
   until<T>(what: string, deadline: Millis, found: () => T | undefined): Promise<T>;
   /** Aborted by `close`, so that the scenario's other waits end too. */
   readonly closed: AbortSignal;
@@ -57,30 +57,17 @@ export function observe(clock: Clock): Observer {
     all,
     attach: (node) => void follow(node),
     onSeen: (listener) => void listeners.add(listener),
-    until(what, deadline, found) {
-      return new Promise((resolve, reject) => {
-        const finish = (): void => {
-          stopTimer();
-          listeners.delete(check);
-          ending.signal.removeEventListener('abort', giveUp);
-        };
-        const check = (): void => {
-          const value = found();
-          if (value === undefined) return;
-          finish();
-          resolve(value);
-        };
-        const giveUp = (): void => {
-          finish();
-          const why = ending.signal.aborted ? ending.signal.reason : `timed out after ${deadline / 1000} s`;
-          reject(new Error(`${what}: ${why}`));
-        };
-        const stopTimer = clock.after(deadline, giveUp);
-        ending.signal.addEventListener('abort', giveUp);
-        listeners.add(check);
-        if (ending.signal.aborted) giveUp();
-        check();
-      });
+    async until(what, deadline, found) {
+      for (
+        const end = clock.now() + deadline;
+        !ending.signal.aborted;
+        await pause(clock, RETRY_MS, ending.signal)
+      ) {
+        const value = found();
+        if (value !== undefined) return value;
+        if (clock.now() >= end) throw new Error(`${what}: timed out after ${deadline / 1000} s`);
+      }
+      throw new Error(`${what}: ${ending.signal.reason}`);
     },
     closed: ending.signal,
     close: (reason = 'ended') => ending.abort(reason),

@@ -1,8 +1,7 @@
-/** Prints the demo as it runs. Events are delayed briefly so that they can be printed in chronological order. */
+/** Prints the demo as it runs. Events are delayed briefly, so that each is printed once and in chronological order. */
 import { type Cancel, type Clock, type Millis, pause } from '#src/base/ports.ts';
-import { type Palette, wrap } from '#src/views/columns.ts';
+import { columns, type Paint, type Palette, wrap } from '#src/views/columns.ts';
 import type { Act } from './explanations.ts';
-import { narrator } from './narration.ts';
 import type { Seen } from './observer.ts';
 
 export interface DemoPrinter {
@@ -34,15 +33,70 @@ const HOLD_MS: Millis = 200;
 /** Prose is wrapped at this width for readability. */
 const LONGEST_LINE = 100;
 
+/** The events that matter to a new user, with their colors. `picket events` shows the rest. */
+const SHOWN: Readonly<Record<string, keyof Palette>> = {
+  kill: 'bad',
+  'peer.up': 'dim',
+  'peer.suspect': 'careful',
+  'peer.late': 'careful',
+  'peer.dead': 'bad',
+  'view.active': 'heading',
+  'node.joined': 'good',
+  'node.lost': 'bad',
+  'node.fenced': 'good',
+  'fence.waiting': 'careful',
+  'fence.started': 'careful',
+  'fence.shot': 'careful',
+  'fence.failed': 'bad',
+  'fence.succeeded': 'good',
+  'fence.powered-on': 'dim',
+  'service.starting': 'heading',
+  'service.started': 'good',
+  'service.stopping': 'heading',
+  'service.failed': 'bad',
+  'resource.started': 'dim',
+  'resource.stopped': 'dim',
+};
+
+const SAME_MS: Millis = 700;
+const TIME_WIDTH = '+99999 ms'.length;
+const NAME_WIDTH = Math.max(...Object.keys(SHOWN).map((name) => name.length));
+
 export function createDemoPrinter({ clock, print, paint, width, nodes }: Stage): DemoPrinter {
-  const lines = narrator(paint, nodes, width);
+  const lastShown = new Map<string, Millis>();
+  const byWidth = Math.max(...nodes.map((node) => node.length));
+  let queued: readonly Seen[] = [];
+  let start: Millis = 0;
   let timer: Cancel | undefined;
 
-  function printUntil(until?: Millis): void {
+  function row(time: string, by: string, name: string, text: string, named: Paint): readonly string[] {
+    const cells = [
+      time.padStart(TIME_WIDTH),
+      by.padEnd(byWidth),
+      { text: name.padEnd(NAME_WIDTH), paint: named },
+      text,
+    ];
+    return columns([cells], width, 0);
+  }
+
+  function linesOf({ event, by }: Seen): readonly string[] {
+    const style = SHOWN[event.name];
+    if (style === undefined || event.at < start) return [];
+    const key = identity({ event, by });
+    // Two nodes report the same event at almost the same time. A later report is a new occurrence.
+    if (event.at - (lastShown.get(key) ?? -Infinity) < SAME_MS) return [];
+    lastShown.set(key, event.at);
+    return row(relative(event.at - start), by, event.name, event.message, paint[style]);
+  }
+
+  /** `until` is in wall-clock ms. */
+  function printUntil(until = Infinity): void {
     timer?.();
     timer = undefined;
-    for (const line of lines.due(until)) print(line);
-    if (lines.waiting) timer = clock.after(HOLD_MS / 4, printDue);
+    const due = queued.filter(({ event }) => event.at <= until);
+    queued = queued.filter(({ event }) => event.at > until);
+    for (const text of due.toSorted((a, b) => a.event.at - b.event.at).flatMap(linesOf)) print(text);
+    if (queued.length > 0) timer = clock.after(HOLD_MS / 4, printDue);
   }
 
   function printDue(): void {
@@ -50,7 +104,7 @@ export function createDemoPrinter({ clock, print, paint, width, nodes }: Stage):
   }
 
   function hear(seen: Seen): void {
-    lines.hear(seen);
+    queued = [...queued, seen];
     timer ??= clock.after(HOLD_MS, printDue);
   }
 
@@ -67,10 +121,10 @@ export function createDemoPrinter({ clock, print, paint, width, nodes }: Stage):
       for (const line of prose(text)) print(line);
     },
     open({ title, explanation }, since) {
-      lines.countFrom(since);
+      start = since;
       print(`\n${paint.heading(title)}`);
       for (const line of prose(explanation)) print(paint.dim(line));
-      print(paint.dim(lines.head));
+      print(paint.dim(row('TIME', 'BY', 'EVENT', 'MESSAGE', (text) => text).join('\n')));
     },
     async close() {
       await pause(clock, HOLD_MS);
@@ -78,4 +132,19 @@ export function createDemoPrinter({ clock, print, paint, width, nodes }: Stage):
     },
     flush: () => printUntil(),
   };
+}
+
+/**
+ * Returns a key for detecting duplicates. All nodes report an event with the same message, except that a `peer.*` event
+ * is specific to the node that reports it.
+ */
+function identity({ event, by }: Seen): string {
+  const own = event.name.startsWith('peer.') ? by : '';
+  return [event.name, own, event.message].join('|');
+}
+
+/** `+12 ms`, or seconds if that would not fit. */
+function relative(ms: Millis): string {
+  const whole = `+${Math.round(ms)} ms`;
+  return whole.length <= TIME_WIDTH ? whole : `+${(ms / 1000).toFixed(1)} s`;
 }
