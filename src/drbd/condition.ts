@@ -173,7 +173,7 @@ function diskFaults(disks: readonly string[], isStale: (disk: string) => boolean
 
 /** The other states that are not UpToDate last only until DRBD has compared the copies. */
 const STALE: ReadonlySet<string> = new Set(['Inconsistent', 'Outdated']);
-const NO_DISK: ReadonlySet<string> = new Set(['Diskless', 'Failed', 'Detaching']);
+export const NO_DISK: ReadonlySet<string> = new Set(['Diskless', 'Failed', 'Detaching']);
 
 /** Percentage of the slowest volume that is being resynced; undefined without a resync. */
 export function resyncDone({ connections }: DrbdResource): number | undefined {

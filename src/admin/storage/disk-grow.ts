@@ -5,7 +5,7 @@ import { requireComplete } from './disk-create.ts';
 import { attachmentsOf, namesake, requireDisk, takeInventory, usageText } from './inventory.ts';
 import { type Cluster, fail, type Node } from './node.ts';
 import { type Plan, success } from './plan.ts';
-import { listGuests } from './tools/libvirt.ts';
+import { runningOn } from './tools/libvirt.ts';
 import { MIB, sizeText } from './values.ts';
 
 export interface NewSize {
@@ -60,7 +60,7 @@ export async function planDiskGrow(
     text: `Resize ${target} of the running guest ${guest} on ${host.name}`,
     async run() {
       // The guest may have moved during the zeroing. If it has stopped, it sees the new size at its next start.
-      const node = await currentHost(cluster, guest);
+      const node = (await runningOn(cluster.nodes, guest))[0];
       if (node === undefined) return;
       const actual = await disk.currentSize(node);
       // blockresize would truncate a file to a smaller size.
@@ -78,11 +78,6 @@ export async function planDiskGrow(
       `Disk ${name} now has ${sizeText(size)}. Next, grow its partition and file system${uses.length > 0 ? ' inside the guest' : ''}`,
     ),
   };
-}
-
-async function currentHost({ nodes }: Cluster, guest: string): Promise<Node | undefined> {
-  for (const node of nodes) if ((await listGuests(node)).includes(guest)) return node;
-  return undefined;
 }
 
 async function capacity(node: Node, guest: string, target: string): Promise<number> {

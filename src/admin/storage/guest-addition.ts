@@ -1,4 +1,5 @@
 /** Checks, defines, adds and starts a guest on planned disks, for `picket guest create`, `import` and `restore`. */
+
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { listed } from '#src/conditions/format.ts';
 import { splitWords } from '#src/config/reading/attribute-values.ts';
@@ -9,6 +10,7 @@ import type { GuestDisks } from './guest-disks.ts';
 import { type Cluster, fail, type Node } from './node.ts';
 import type { Plan, Step } from './plan.ts';
 import { requireOk, waitUntilStarted } from './services.ts';
+import { listGuests } from './tools/libvirt.ts';
 
 export type GuestSettings = Pick<GuestAddCommand, 'attributes' | 'force'> & Scope;
 
@@ -115,6 +117,6 @@ export async function defineGuest(node: Node, definition: string): Promise<void>
 }
 
 export async function undefineGuest(node: Node, name: string, ...options: readonly string[]): Promise<void> {
-  if ((await node.runIfInstalled(['virsh', 'list', '--name', '--all']))?.split('\n').includes(name))
+  if ((await listGuests(node, '--all')).includes(name))
     await node.run(['virsh', 'undefine', '--domain', name, ...UNDEFINE, ...options]);
 }

@@ -1,4 +1,5 @@
 /** Generates the libvirt definition of a new guest with virt-install, for hardware that all of its nodes provide. */
+import { LIST_ADDRESSES, parseInterfaces } from '#src/base/interfaces.ts';
 import { find, readTree, textAt, type XmlNode } from '#src/base/xml/tree.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { Cpu } from '#src/libvirt/cpu-features.ts';
@@ -182,10 +183,10 @@ function cpuOption({ model, required, disabled }: Cpu): string {
 /** The bridges of libvirt and of container runtimes are private to each host. */
 async function commonBridge(nodes: readonly Node[]): Promise<string> {
   const lists = await settled(
-    nodes.map(
-      async (node) =>
-        (await node.run(['ip', '-brief', 'link', 'show', 'type', 'bridge'])).match(/^\S+/gm) ??
-        ([] as string[]),
+    nodes.map(async (node) =>
+      parseInterfaces(await node.run(['ip', ...LIST_ADDRESSES]))
+        .filter(({ kind }) => kind === 'bridge')
+        .map(({ name }) => name),
     ),
   );
   const common = (lists[0] ?? []).filter(

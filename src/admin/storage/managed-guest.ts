@@ -2,6 +2,7 @@
  * Changes a drive of a guest in cluster.xml. Every member stores the new definition before the running guest is changed,
  * so a failover at any moment keeps whatever the guest has used.
  */
+
 import type { Millis } from '#src/base/ports.ts';
 import { find, readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import { guestsOf } from '#src/config/guests.ts';
@@ -11,6 +12,7 @@ import { type DomainDisk, diskOf, parseDomain } from '#src/libvirt/domain-xml.ts
 import { type Cluster, fail, type Node } from './node.ts';
 import { type Step, settled, waitFor } from './plan.ts';
 import { requireOk } from './services.ts';
+import { runningOn } from './tools/libvirt.ts';
 
 export interface ManagedGuest {
   readonly name: string;
@@ -156,12 +158,8 @@ export async function storedDefinition(
 }
 
 async function runningCopies(nodes: readonly Node[], name: string): Promise<readonly Running[]> {
-  const copies = await settled(
-    nodes.map(async (node) =>
-      (await node.runIfInstalled(['virsh', 'list', '--name']))?.split('\n').includes(name)
-        ? [{ node, live: await node.run(['virsh', 'dumpxml', '--domain', name]) }]
-        : [],
-    ),
+  const hosts = await runningOn(nodes, name);
+  return settled(
+    hosts.map(async (node) => ({ node, live: await node.run(['virsh', 'dumpxml', '--domain', name]) })),
   );
-  return copies.flat();
 }

@@ -15,6 +15,7 @@ import {
   backed,
   bringUp,
   type Copy,
+  minorsOf,
   type Replicated,
   replicatedResources,
   requireResource,
@@ -287,7 +288,7 @@ function resync(
     ...bringUp(replacement !== undefined || isStandAlone(source.status) ? [source, target] : [target], name),
     {
       text: `Resync ${name} from ${source.name}`,
-      run: (report) => followResync(cluster, target, name, report, size, later),
+      run: (report) => followResync(cluster, target, name, minorsOf(target), report, { total: size, later }),
     },
     ...untag(job, PENDING, `Mark the disk ${name} as replicated`),
   ];

@@ -1,5 +1,7 @@
 /** Plans the new backing volumes of one DRBD resource on a node that is being rebuilt. An existing volume is never written. */
+
 import type { Clock } from '#src/base/ports.ts';
+import { NO_DISK } from '#src/drbd/condition.ts';
 import { blockSizeOf } from '#src/drbd/options.ts';
 import { isScanned } from '#src/preflight/drbd/lvm-settings.ts';
 import { INCOMPLETE, OWNED } from './designs/design.ts';
@@ -60,7 +62,7 @@ export async function planVolumes(
     const requireSectors: Need['requireSectors'] = (...disks) =>
       requireSameSectors([sectors, ...disks], blockSizeOf(definition));
     if (part.volume?.isActive === true) requireSectors(await sectorSizeOf(target, part.disk));
-    const isAttached = !['Diskless', 'Failed', undefined].includes(target.status?.disks[index]);
+    const isAttached = !NO_DISK.has(target.status?.disks[index] ?? 'Diskless');
     if (!isUnfinished(part) && (isAttached || (await isAttachable(name, target, part)))) continue;
     if (part.hasExternalMetadata)
       fail(

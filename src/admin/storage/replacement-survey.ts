@@ -1,6 +1,7 @@
 /** Describes the nodes as they will be once the DRBD files name the new node, so that an ordinary rebuild can be planned. */
 
 import { checksum } from '#src/base/checksum.ts';
+import { NO_DISK } from '#src/drbd/condition.ts';
 import type { DrbdDefinition } from '#src/drbd/definitions.ts';
 import type { SurveyedNode } from './designs/design.ts';
 import { countOf, replaced, withNodeIds } from './designs/drbd-addresses.ts';
@@ -60,7 +61,7 @@ export async function surveyReplacement(
 
 /** DRBD 8.4 makes a copy UpToDate when it connects to a peer without a disk, whatever that disk holds. */
 export function lacksDisk(disks: readonly string[]): boolean {
-  return disks.some((disk) => ['Diskless', 'Failed'].includes(disk));
+  return disks.some((disk) => NO_DISK.has(disk));
 }
 
 /** Whether the old node is online, and still has a copy of the resource. */

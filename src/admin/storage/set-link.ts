@@ -28,7 +28,7 @@ import { nodesWhere, onEach, type Plan, type Step, settled, waitFor } from './pl
 import { lacksDisk } from './replacement-survey.ts';
 import { followResync } from './resync.ts';
 import { applyEdit, checkEdit, type Edit } from './services.ts';
-import { hostOf, isConnected, isStandAlone, isUpToDate, readCounters, statusOf } from './tools/drbd.ts';
+import { hostOf, isConnected, isStandAlone, isUpToDate, statusOf } from './tools/drbd.ts';
 
 /** One node's part of a move. */
 interface Side extends Copy {
@@ -169,10 +169,7 @@ function resync(cluster: Cluster, name: string, sides: readonly Side[]): Step {
     text: `Wait until DRBD ${name} is in sync`,
     commits: true,
     async run(report) {
-      for (const side of sides) {
-        const { outOfSync } = await readCounters(side, name, minorsOf(side));
-        await followResync(cluster, side, name, report, outOfSync);
-      }
+      for (const side of sides) await followResync(cluster, side, name, minorsOf(side), report);
     },
   };
 }

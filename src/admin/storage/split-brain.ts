@@ -1,6 +1,8 @@
 /** `picket drbd resolve`: compares the two sides of a split brain, and discards the one that the operator names. */
+
 import { hasCode } from '#src/conditions/catalog.ts';
 import { findNode } from '#src/config/node-names.ts';
+import { NO_DISK } from '#src/drbd/condition.ts';
 import { adjust, CONNECT_MS, type Copy, minorsOf, requireResource, servicesOf } from './designs/replicas.ts';
 import { surveyNodes } from './inventory.ts';
 import { type Cluster, fail } from './node.ts';
@@ -49,7 +51,7 @@ export async function inspectSplitBrain(cluster: Cluster, name: string): Promise
       // This is the result of an interrupted cancelDiscard.
       if (traitsOf(copy).remembersDiscard && connections.every(({ peerId }) => peerId === undefined))
         fail(`DRBD ${name} has no peer on ${copy.name}. Run there: drbdadm adjust ${name}`);
-      if (disks.includes('Diskless'))
+      if (disks.some((disk) => NO_DISK.has(disk)))
         fail(
           `DRBD ${name} has no disk on ${copy.name}, which is not a split brain. After replacing the disk, run: picket node rebuild ${copy.name}`,
         );
@@ -154,7 +156,7 @@ function planDiscard(
         text: `Resync ${name} from ${kept.name}`,
         commits: true,
         isLong: true,
-        run: (report) => followResync(cluster, lost, name, report, changed),
+        run: (report) => followResync(cluster, lost, name, minorsOf(lost), report, { total: changed }),
       },
     ],
     warnings: [

@@ -45,10 +45,10 @@ export const SYSTEM_QUERIES: Programs = {
     ].map((name) => [name, () => '']),
   ),
   uname: () => 'x86_64\n',
-  ip: () => 'virbr0 DOWN\nbr0 UP\n',
   'ip address'({ world, host }) {
     const id = world.hosts.indexOf(host) + 1;
     return JSON.stringify([
+      { ifname: 'virbr0', flags: [], linkinfo: { info_kind: 'bridge' }, addr_info: [] },
       { ifname: 'eno1', flags: [], master: 'br0', addr_info: [] },
       { ifname: 'eno2', flags: [], addr_info: [{ local: `198.51.100.${id}`, prefixlen: 24 }] },
       {

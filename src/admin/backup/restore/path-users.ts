@@ -1,9 +1,11 @@
 /** Verifies that nothing uses the paths that a restore is about to write, under any name and on any node. */
+
 import type { SurveyedNode } from '#src/admin/storage/designs/design.ts';
 import { type Inventory, requireDefined } from '#src/admin/storage/inventory.ts';
 import { fail, type Node } from '#src/admin/storage/node.ts';
 import { heldSets } from '#src/admin/storage/snapshot-record.ts';
 import { hostOf } from '#src/admin/storage/tools/drbd.ts';
+import { volumePath } from '#src/admin/storage/tools/libvirt.ts';
 import { lvmReport } from '#src/admin/storage/tools/lvm.ts';
 import { blockDevice } from '#src/agents/mapped/block-device.ts';
 import type { Clock, Millis } from '#src/base/ports.ts';
@@ -139,7 +141,6 @@ function identitiesOn(clock: Clock, node: Node): DiskIdentities {
       read: (path) => node.read(path, 0),
       list: async (path) => (await node.run(['ls', `${path}/`])).match(/.+/g) ?? [],
     },
-    volumePath: async (pool, volume) =>
-      (await node.attempt(['virsh', 'vol-path', '--pool', pool, '--vol', volume])).stdout.trim(),
+    volumePath: (pool, volume) => volumePath(node, pool, volume),
   });
 }

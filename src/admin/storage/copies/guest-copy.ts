@@ -6,6 +6,7 @@
  * the cluster discards the state that it has stored. The disks have a tag until the guest has started, which
  * distinguishes the repetition of an interrupted command from a new one.
  */
+
 import { errorMessage } from '#src/base/ports.ts';
 import { readTree, renderTree, textAt, type XmlNode } from '#src/base/xml/tree.ts';
 import { guestsOf } from '#src/config/guests.ts';
@@ -18,6 +19,7 @@ import type { Inventory } from '../inventory.ts';
 import { type Cluster, fail, type Node, namesOf } from '../node.ts';
 import { applicable, onEach, type Plan, type Report, type Step, settled } from '../plan.ts';
 import { localNodesIn, nodesIn, type Placement } from '../scope.ts';
+import { runningOn } from '../tools/libvirt.ts';
 import { rewritten, withDisks, withoutAttributes, withoutDiscard, withoutDisks } from './definition.ts';
 import {
   type FirmwareFiles,
@@ -236,8 +238,7 @@ export async function requireStillAbsent({ absent = [], client }: Cluster): Prom
 }
 
 export async function requireStopped(nodes: readonly Node[], name: string): Promise<void> {
-  const lists = await settled(nodes.map((node) => node.runIfInstalled(['virsh', 'list', '--name'])));
-  const node = nodes.find((_, index) => lists[index]?.split('\n').includes(name));
+  const [node] = await runningOn(nodes, name);
   if (node !== undefined) fail(`${name} is running on ${node.name}. Shut it down first`);
 }
 

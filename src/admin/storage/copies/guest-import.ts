@@ -12,7 +12,7 @@ import { type Cluster, fail, namesOf } from '../node.ts';
 import { applicable, type IfNeeded, type Plan, type Step } from '../plan.ts';
 import { planRepetition } from '../repeated-guest.ts';
 import { nodesIn, type Placement, placed } from '../scope.ts';
-import type { Guest } from '../tools/libvirt.ts';
+import { type Guest, listGuests } from '../tools/libvirt.ts';
 import { derivedUuid, element, parseDefinition, readDefinition, withChild } from './definition.ts';
 import { type FirmwareFiles, readFirmwareFiles } from './firmware-files.ts';
 import {
@@ -181,9 +181,7 @@ async function definitionOf(
 
 /** Both refer to the original disks, and would be lost when the guest is undefined. */
 async function requireNoMetadata({ node, name }: Guest): Promise<void> {
-  if (
-    (await node.run(['virsh', 'list', '--name', '--all', '--with-managed-save'])).split('\n').includes(name)
-  )
+  if ((await listGuests(node, '--all', '--with-managed-save')).includes(name))
     fail(
       `${name} is suspended to disk on ${node.name}, so its disks are inconsistent. Start it, and shut it down`,
     );

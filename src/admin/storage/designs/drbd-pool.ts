@@ -3,7 +3,7 @@ import { listed } from '#src/conditions/format.ts';
 import { absentNodes } from '../absent-nodes.ts';
 import { fail, namesOf } from '../node.ts';
 import { onEach, type Report, type Step, settled, waitFor } from '../plan.ts';
-import { waitUntilInSync } from '../resync.ts';
+import { followResync } from '../resync.ts';
 import { commonBlockSize, requireSameSectors, sectorSizesIn } from '../sector-sizes.ts';
 import {
   createMetadata,
@@ -73,7 +73,9 @@ async function create(survey: Survey, group: string, disk: NewDisk): ReturnType<
     );
   }
 
-  const inSync = (report: Report): Promise<void> => waitUntilInSync(survey, nodes, name, [minor], report);
+  async function inSync(report: Report): Promise<void> {
+    for (const node of nodes) await followResync(survey, node, name, [minor], report);
+  }
 
   async function skipSync(report: Report): Promise<void> {
     await connect();

@@ -3,7 +3,7 @@ import { sameJson } from '#src/base/json.ts';
 import { rebuildCommand } from '../absent-nodes.ts';
 import { fail, type Node, namesOf } from '../node.ts';
 import { onEach, type Step, settled } from '../plan.ts';
-import { waitUntilInSync } from '../resync.ts';
+import { followResync } from '../resync.ts';
 import { deviceSize, readGenerations } from '../tools/drbd.ts';
 import { groupOn, removeVolume, requireNoSnapshots, tagVolume } from '../tools/lvm.ts';
 import { type Disk, isIncomplete, OWNED, type Storage, type Survey } from './design.ts';
@@ -95,13 +95,9 @@ async function diskOf(survey: Survey, resource: Resource): Promise<Disk> {
     async setWritable(isWritable, report) {
       if (isWritable) return survey.local.run(['drbdadm', 'primary', name]);
       await demote(survey, survey.local, name);
-      return waitUntilInSync(
-        survey,
-        copies,
-        name,
-        partsOn(survey.local).map(({ minor }) => minor),
-        report,
-      );
+      const minors = partsOn(survey.local).map(({ minor }) => minor);
+      for (const copy of copies) await followResync(survey, copy, name, minors, report);
+      return undefined;
     },
     growth: async (wanted) => (wanted <= size ? [] : planGrowth(survey, resource, wanted)),
     async removal() {
@@ -139,7 +135,7 @@ function activation(survey: Survey, resource: Resource): readonly Step[] {
     return single === undefined ? [] : [...up, recordOnlyCopy(survey, single, name, peer)];
   if (up.length === 0 || copyTagged(resource, PENDING) !== undefined) return [];
   const run: Step['run'] = async (report) => {
-    for (const copy of copies) await waitUntilInSync(survey, [copy], name, minorsOf(copy), report);
+    for (const copy of copies) await followResync(survey, copy, name, minorsOf(copy), report);
   };
   return [...up, { text: `Wait until DRBD ${name} is in sync`, run }];
 }

@@ -3,6 +3,7 @@
 import type { DrbdResource } from '#src/base/ports.ts';
 import { NOT_FOUND } from '#src/base/remote-port.ts';
 import { isSameHost } from '#src/config/node-names.ts';
+import { isConnected as hasAllPeers } from '#src/drbd/condition.ts';
 import { type DrbdDefinition, type DrbdHost, parseDefinitions } from '#src/drbd/definitions.ts';
 import { isVerifying } from '#src/drbd/proc.ts';
 import { parseStatusText, STATUS_ARGS } from '#src/drbd/status-text.ts';
@@ -76,7 +77,7 @@ export function isUpToDate(status: DrbdResource | undefined): boolean {
 }
 
 export function isConnected(status: DrbdResource | undefined): boolean {
-  return status?.connections.every(({ state }) => state === 'Connected') ?? false;
+  return status !== undefined && hasAllPeers(status);
 }
 
 export function isStandAlone(status: DrbdResource | undefined): boolean {

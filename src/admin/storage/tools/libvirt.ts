@@ -1,9 +1,11 @@
 /** Lists the guests of a node, with the files and devices that they use. */
+
 import { find, readTree, type XmlNode } from '#src/base/xml/tree.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import { type Node, realPaths } from '../node.ts';
+import { nodesWhere } from '../plan.ts';
 
 export interface Guest {
   readonly name: string;
@@ -31,6 +33,10 @@ const CONCURRENT = 4;
 /** Without options, only the running guests are listed. */
 export async function listGuests(node: Node, ...options: readonly string[]): Promise<readonly string[]> {
   return guestNames((await node.runIfInstalled(['virsh', 'list', '--name', ...options])) ?? '');
+}
+
+export function runningOn(nodes: readonly Node[], name: string): Promise<readonly Node[]> {
+  return nodesWhere(nodes, async (node) => (await listGuests(node)).includes(name));
 }
 
 export async function readGuests(node: Node, config: ClusterConfig): Promise<readonly Guest[]> {
@@ -109,5 +115,10 @@ export async function pathOf(
   { attributes: { file, dev, pool, volume } }: XmlNode,
 ): Promise<string> {
   if (pool === undefined || volume === undefined) return file ?? dev ?? '';
+  return volumePath(node, pool, volume);
+}
+
+/** Returns an empty string if libvirt does not know the volume. */
+export async function volumePath(node: Node, pool: string, volume: string): Promise<string> {
   return (await node.attempt(['virsh', 'vol-path', '--pool', pool, '--vol', volume])).stdout.trim();
 }
