@@ -1,8 +1,8 @@
 /** Loads the drivers through which a host feeds the timer of its BMC. No driver is ever unloaded or blacklisted. */
-import { HostError, type Millis, type Shell } from '#src/base/ports.ts';
+import type { Millis, Shell } from '#src/base/ports.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { canReadTimer } from '#src/fencing/agents/device-list.ts';
-import { type HostWatchdogs, PATH_LINE } from './inventory.ts';
+import { failureOf, type HostWatchdogs } from './inventory.ts';
 
 export const DRIVER = 'ipmi_devintf';
 export const LOAD_FILE = '/etc/modules-load.d/picket-ipmi.conf';
@@ -49,12 +49,6 @@ sync`,
   );
 }
 
-async function attempt(shell: Shell, script: string): Promise<string | undefined> {
-  try {
-    const { code, stdout } = await shell.run(`${PATH_LINE}exec 2>&1\nset -e\n${script}`, WITHIN);
-    return code === 0 ? undefined : stdout.trim().split('\n').at(-1) || `exit code ${code}`;
-  } catch (error) {
-    if (!(error instanceof HostError)) throw error;
-    return error.message;
-  }
+function attempt(shell: Shell, script: string): Promise<string | undefined> {
+  return failureOf(shell, `exec 2>&1\nset -e\n${script}`, WITHIN);
 }

@@ -1,5 +1,7 @@
 /** Adds a node to cluster.xml or removes one, together with its addresses, fence devices and failover domain entries. */
+
 import { elementLines } from '#src/admin/import/xml-text.ts';
+import { attributesOf } from '#src/base/xml/attributes.ts';
 import { type EditedText, editCluster, insertion, removal } from '#src/base/xml/edit.ts';
 import type { ElementPlace } from '#src/base/xml/places.ts';
 import type { Edit } from '#src/base/xml/version.ts';
@@ -144,7 +146,6 @@ function addressRemoval(text: string, { start, inside }: ElementPlace, node: str
   return { at: start + match.index + opening.length, remove: list.length, insert: trimmed(kept.join('')) };
 }
 
-export function nameOf(text: string, { start, inside }: ElementPlace): string | undefined {
-  const [, , name] = /\sname\s*=\s*(["'])(.*?)\1/s.exec(text.slice(start, inside)) ?? [];
-  return name;
+export function nameOf(text: string, place: ElementPlace): string | undefined {
+  return attributesOf(text, place)['name'];
 }

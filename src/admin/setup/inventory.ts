@@ -1,7 +1,7 @@
 /** Inspects a host before the cluster exists, with one shell script that runs locally or over SSH. */
 import { canonicalIp } from '#src/base/address.ts';
 import { LIST_ADDRESSES, parseInterfaces } from '#src/base/interfaces.ts';
-import type { Interface, Millis, Shell } from '#src/base/ports.ts';
+import { HostError, type Interface, type Millis, type Shell } from '#src/base/ports.ts';
 import { USUAL_PATH } from '#src/base/usual-path.ts';
 import { LOCAL_BMCS } from '#src/fencing/drivers/select.ts';
 import { LIST_ROUTES, type LinkUses, parseLinkUses } from '#src/preflight/link-use.ts';
@@ -118,4 +118,15 @@ export function parseWatchdogs(lines: (part: string) => readonly string[]): Host
     isBmcTimerInUse:
       /^Watchdog Timer Is:\s*Started/m.test(timer) && !/^Watchdog Timer Actions?:\s*No action/m.test(timer),
   };
+}
+
+/** Runs a script. If it fails, resolves with the last line of its output, or with the error of the connection. */
+export async function failureOf(shell: Shell, script: string, within: Millis): Promise<string | undefined> {
+  try {
+    const { code, stdout } = await shell.run(`${PATH_LINE}${script} 2>&1`, within);
+    return code === 0 ? undefined : stdout.trim().split('\n').at(-1) || `exit code ${code}`;
+  } catch (error) {
+    if (!(error instanceof HostError)) throw error;
+    return error.message;
+  }
 }

@@ -5,10 +5,9 @@ import type { ClientOperation } from '#src/api/types/in-progress.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { readProcess } from '#src/host/process-table.ts';
 import { whenInterrupted } from '../shared/progress.ts';
-import { CliError } from '../shared/run.ts';
 import type { ChangeOptions } from '../shared/subcommand.ts';
 import { user } from '../shared/user.ts';
-import { refusalText, runSteps } from './steps.ts';
+import { accepted, runSteps } from './steps.ts';
 
 export interface Operation {
   /** The fields with which a step takes or keeps the record. */
@@ -30,8 +29,7 @@ export async function withOperation<T>(
   const startTicks = readProcess(pid)?.startTicks ?? 0;
   const operation = { kind, command: `picket ${command}`.slice(0, 200), who: user(), pid, startTicks };
   async function enter(dryRun = false): Promise<void> {
-    const result = await runSteps(client, options, () => client.operations.begin({ ...operation, dryRun }));
-    if (result.state === 'refused') throw new CliError(refusalText(result));
+    accepted(await runSteps(client, options, () => client.operations.begin({ ...operation, dryRun })));
   }
   try {
     return await whenInterrupted('To finish the change, run the same command again', () =>

@@ -8,6 +8,7 @@ import { type Millis, pause } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { rejoinTimeout } from '../nodes/restart-daemon-command.ts';
+import { CliError } from '../shared/run.ts';
 import type { ChangeOptions } from '../shared/subcommand.ts';
 import { print, printError, printJson } from '../shared/terminal.ts';
 
@@ -52,6 +53,12 @@ export async function runSteps<Result extends StepResult>(
 function whileRestarting(error: unknown, node: string): StepResult {
   if (!isControlError(error, 'no-daemon', 'gone')) throw error;
   return { state: 'waiting', message: `waiting for picketd on ${node}`, problems: [] };
+}
+
+/** Throws CliError if the change was refused. */
+export function accepted<Result extends StepResult>(result: Result): Result {
+  if (result.state === 'refused') throw new CliError(refusalText(result));
+  return result;
 }
 
 export function refusalText({ message, problems }: StepResult): string {

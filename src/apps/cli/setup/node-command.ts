@@ -5,7 +5,7 @@ import { CLUSTER_FILE, good, supportingFiles } from '#src/admin/setup/cluster-fi
 import { addNode, removeNode } from '#src/admin/setup/edit-nodes.ts';
 import { fencingSummary, powerLossLines, withoutSecrets } from '#src/admin/setup/fencing-summary.ts';
 import { holdersOn, reachHost, routeTo, type SetupHost, withShells } from '#src/admin/setup/hosts.ts';
-import { PATH_LINE, readInventory } from '#src/admin/setup/inventory.ts';
+import { failureOf, PATH_LINE, readInventory } from '#src/admin/setup/inventory.ts';
 import { commonRouter, heartbeatNetworks } from '#src/admin/setup/networks.ts';
 import { passwordFiles } from '#src/admin/setup/node-fencing.ts';
 import { fetchFiles, type HostFile, placeFiles } from '#src/admin/setup/place-files.ts';
@@ -24,7 +24,7 @@ import { CliError } from '#src/apps/cli/shared/run.ts';
 import { print, printError } from '#src/apps/cli/shared/terminal.ts';
 import { user } from '#src/apps/cli/shared/user.ts';
 import { parseJson } from '#src/base/json.ts';
-import { HostError, type Millis, type Shell } from '#src/base/ports.ts';
+import type { Millis, Shell } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import type { EditedText } from '#src/base/xml/edit.ts';
 import { listed } from '#src/conditions/format.ts';
@@ -35,6 +35,7 @@ import { createFiles } from '#src/host/files.ts';
 import { compareTexts } from '#src/host/text-tools.ts';
 import { POOL_RECORD } from '#src/libvirt/host-paths.ts';
 import { droppedCopies, REPLACE_HOST, removalRefusal } from '#src/preflight/drbd/stranded-copies.ts';
+import { accepted } from '../rolling/steps.ts';
 import { unchanged } from '../shared/if-needed.ts';
 import type { ChangeOptions } from '../shared/subcommand.ts';
 import { awaitMembers } from './await-members.ts';
@@ -326,8 +327,7 @@ async function applyChange(session: Session, change: NodeChange): Promise<number
     const planned = await runSteps(client, options, () =>
       client.rolling.applyConfig({ ...command, dryRun: true }),
     );
-    if (planned.state === 'refused') throw new CliError(refusalText(planned));
-    return planned;
+    return accepted(planned);
   };
   const checked = startsFirst ? {} : await check();
   if (!(await isConfirmed(checked))) return 0;
@@ -421,14 +421,8 @@ async function place({ name, shell }: DaemonHost, files: readonly HostFile[]): P
 
 /** Runs a command on a node, and throws CliError if it fails. */
 async function runOnNode({ name, shell }: DaemonHost, line: string): Promise<void> {
-  const failed = (why: string): CliError => new CliError(`${name}: ${line} failed: ${why}`);
-  try {
-    const { code, stdout } = await shell.run(`${PATH_LINE}${line} 2>&1`, RESTART_WITHIN);
-    if (code !== 0) throw failed(stdout.trim().split('\n').at(-1) ?? '');
-  } catch (error) {
-    if (!(error instanceof HostError)) throw error;
-    throw failed(error.message);
-  }
+  const failure = await failureOf(shell, line, RESTART_WITHIN);
+  if (failure !== undefined) throw new CliError(`${name}: ${line} failed: ${failure}`);
 }
 
 /** Waits until the host's daemon is in a view with all nodes. Otherwise throws CliError with the causes. */

@@ -1,7 +1,7 @@
 /** `picket service add`: adds a common kind of service as described in docs/agents.md, after checking the hosts. */
 
 import { holdersOn, type OpenShell, withShells } from '#src/admin/setup/hosts.ts';
-import { PATH_LINE } from '#src/admin/setup/inventory.ts';
+import { failureOf, PATH_LINE } from '#src/admin/setup/inventory.ts';
 import { offersOf } from '#src/admin/setup/offers.ts';
 import { type ServiceParts, serviceLines } from '#src/admin/setup/service.ts';
 import { agents } from '#src/agents/registry.ts';
@@ -245,7 +245,7 @@ async function surveyUnit(
 
 /** Stops and disables the units on a node. Resolves with the reason if that fails. */
 async function takeOver({ node, shell, busy }: UnitThere): Promise<string | undefined> {
-  const line = `${PATH_LINE}${commandLine({ command: ['systemctl', 'disable', '--now', ...busy] })} 2>&1`;
-  const { code, stdout } = await shell.run(line, STOP_WITHIN);
-  return code === 0 ? undefined : `${node}: ${stdout.trim().split('\n').at(-1) ?? ''}`;
+  const line = commandLine({ command: ['systemctl', 'disable', '--now', ...busy] });
+  const failure = await failureOf(shell, line, STOP_WITHIN);
+  return failure && `${node}: ${failure}`;
 }

@@ -1,4 +1,5 @@
 /** `picket witness add|remove`: prepares the host of the witness over SSH, and performs the steps of `picket config apply`. */
+
 import { readHost } from '#src/admin/setup/answers.ts';
 import { CLUSTER_FILE, good } from '#src/admin/setup/cluster-files.ts';
 import { hasSelfMethod } from '#src/admin/setup/edit-quorum.ts';
@@ -25,7 +26,7 @@ import {
   planChange,
   planLines,
 } from '#src/apps/cli/rolling/apply-command.ts';
-import { refusalText, reportResult } from '#src/apps/cli/rolling/steps.ts';
+import { reportResult } from '#src/apps/cli/rolling/steps.ts';
 import { valid } from '#src/apps/cli/shared/ask.ts';
 import { readHostname } from '#src/apps/cli/shared/hostname.ts';
 import { CliError } from '#src/apps/cli/shared/run.ts';
@@ -38,6 +39,7 @@ import { DEFAULT_DEVICE } from '#src/config/fencing/watchdog.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { findNode, isSameHost } from '#src/config/node-names.ts';
 import { createFiles } from '#src/host/files.ts';
+import { accepted } from '../rolling/steps.ts';
 import { confirmChange } from './change.ts';
 import { findConfiguredWitness, findWitness, type WitnessedCluster } from './gather-witness.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
@@ -242,10 +244,6 @@ async function wantsSelfFencing(
     },
     report,
   );
-}
-
-function accepted(result: StepResult): void {
-  if (result.state === 'refused') throw new CliError(refusalText(result));
 }
 
 function unfinished(cause: string): CliError {

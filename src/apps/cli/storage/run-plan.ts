@@ -10,7 +10,7 @@ import { type Clock, errorMessage, type Millis, pause } from '#src/base/ports.ts
 import { oneLine } from '#src/base/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { withOperation } from '../rolling/operation.ts';
-import { refusalText, runSteps } from '../rolling/steps.ts';
+import { accepted, runSteps } from '../rolling/steps.ts';
 import { deferInterrupt, INTERRUPTED, whenInterrupted } from '../shared/progress.ts';
 import { CliError } from '../shared/run.ts';
 import type { ChangeOptions } from '../shared/subcommand.ts';
@@ -46,8 +46,7 @@ export function withStorage(
   return withOperation(client, { kind: 'storage', command }, options, async ({ enter, fields }) => {
     async function applyWithRestarts(text: string, why: string): Promise<void> {
       const change = { text, why, who: user(), ...fields };
-      const result = await runSteps(client, options, () => client.rolling.applyConfig(change));
-      if (result.state === 'refused') throw new CliError(refusalText(result));
+      accepted(await runSteps(client, options, () => client.rolling.applyConfig(change)));
     }
     // The record is taken only with the first step, so that an open prompt does not block the cluster.
     await enter(true);
