@@ -18,7 +18,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { NO_VIEW, result } from '#src/cluster/base/result.ts';
 import { conforms, invalidPath } from '#src/cluster/base/validation.ts';
 import { includesMember } from '#src/membership/epoch.ts';
-import type { Member } from '#src/membership/types.ts';
+import type { Member, View } from '#src/membership/types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 
 export interface ExchangeDeps extends Pick<NodeContext, 'clock' | 'log' | 'membership'> {
@@ -94,7 +94,7 @@ export function createExchange(
       return member === undefined ? new CallError('not-member') : call(member, name, argument, timeout);
     },
     async forward(name, argument) {
-      const coordinator = view()?.members.find(({ id }) => id === view()?.epoch.proposer);
+      const coordinator = coordinatorOf(view());
       if (coordinator === undefined) return result('QUORUM', NO_VIEW);
       const reply = await call(coordinator, name, argument);
       if (!(reply instanceof Error)) return reply;
@@ -133,6 +133,10 @@ export function createExchange(
       return isCommand ? replyWith(result('INVAL', reason)) : refuse(reason);
     },
   };
+}
+
+export function coordinatorOf(view: View | undefined): Member | undefined {
+  return view?.members.find(({ id }) => id === view.epoch.proposer);
 }
 
 const LONG_TEXT = 512 * 1024;

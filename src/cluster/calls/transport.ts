@@ -8,7 +8,7 @@ import { LONGEST_MIGRATION_MS } from '#src/config/services/migration-limits.ts';
 import { sameEpoch, sameMember } from '#src/membership/epoch.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
-import { createExchange, type ExchangeDeps, refuse } from './exchange.ts';
+import { coordinatorOf, createExchange, type ExchangeDeps, refuse } from './exchange.ts';
 import { handleReport, type ReportDeps } from './reports.ts';
 
 export interface ClusterRpcDeps
@@ -28,11 +28,6 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
   const { self } = deps;
   const exchange = createExchange(deps, ask);
 
-  function coordinatorMember(): Member | undefined {
-    const view = deps.membership().agreement.activeView;
-    return view?.members.find((member) => member.id === view.epoch.proposer);
-  }
-
   async function ask(to: Member, request: Request, timeout: Millis): Promise<Reply | Error> {
     try {
       return await deps.membership().request(to, request, timeout);
@@ -49,16 +44,9 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
       await deps.membership().stallCheck.confirmed();
       const { activeView } = deps.membership().agreement;
       if (!sameEpoch(activeView?.epoch, view.epoch)) return { kind: 'unknown', reason: 'the view has ended' };
-      const destination = target === undefined ? {} : { target };
+      const work = { service, operation, ...(target !== undefined && { target }) };
       // The ledger version is sent as 0, because a member may not have finished storing the current one.
-      const order = {
-        type: 'perform',
-        epoch: view.epoch,
-        version: 0,
-        service,
-        operation,
-        ...destination,
-      } as const;
+      const order = { type: 'perform', epoch: view.epoch, version: 0, ...work } as const;
       const reply = sameMember(member, self)
         ? await deps.orderExecutor().perform(self, order)
         : await ask(member, order, operation === 'migrate' ? LONGEST_MIGRATION_MS : COMMAND_TIMEOUT_MS);
@@ -84,7 +72,7 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
       return over() ? new Error('the view has ended') : reply;
     },
     async sendReport(report) {
-      const coordinator = coordinatorMember();
+      const coordinator = coordinatorOf(deps.membership().agreement.activeView);
       if (coordinator === undefined) return false;
       const own = sameMember(coordinator, self);
       const reply = own
@@ -112,8 +100,7 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
       switch (request.type) {
         case 'silence':
           // A node that is being added or removed cannot detect that the lost node may have a majority without it.
-          if (deps.unsettledVoters().includes(from.id))
-            return { type: 'refused', reason: 'a change of the votes is unfinished', promised: 0 };
+          if (deps.unsettledVoters().includes(from.id)) return refuse('a change of the votes is unfinished');
           return reportEchoAge(deps.membership(), from, request);
         case 'perform':
           return deps.orderExecutor().perform(from, request);

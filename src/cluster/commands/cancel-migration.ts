@@ -74,7 +74,7 @@ export async function cancelMigration(
   );
   // A command is done only when every member has stored its result (S8).
   const committed = await Promise.all(group.map(services.committed));
-  return committed.includes(false) ? result('AGAIN', VIEW_CHANGED) : outcome;
+  return committed.includes(false) ? VIEW_CHANGED : outcome;
 }
 
 /** Returns the refusal if the source cannot abort the migration. */

@@ -56,41 +56,17 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
   }
 
   async function record(coordinator: Coordinator, command: DirectiveCommand): Promise<CommandResult> {
-    const { directives } = coordinator;
-    const directiveRecord = (on: boolean): DirectiveRecord => ({
-      on,
-      who: command.who ?? '',
-      since: clock.wall(),
-    });
-    switch (command.verb) {
-      case 'standby':
-      case 'online': {
-        const node = deps.config().nodes.find(({ name }) => name === command.node);
-        if (node === undefined) return noSuchNode(command.node);
-        return command.verb === 'standby'
-          ? standby(coordinator, node, command)
-          : online(coordinator, node, directiveRecord(false), command.stay === true);
-      }
-      case 'lock':
-      case 'unlock': {
-        const on = command.verb === 'lock';
-        const { already, committed } = directives.issue(LOCK, directiveRecord(on));
-        if (!(await committed)) return viewChanged();
-        if (already) return result('SUCCESS', `the cluster is already ${on ? 'locked' : 'unlocked'}`);
-        const response = on
-          ? 'the cluster is locked: no service will start until you run picket unlock'
-          : 'the cluster is unlocked';
-        return result('SUCCESS', response);
-      }
-      case 'maintenance-on':
-      case 'maintenance-off': {
-        const on = command.verb === 'maintenance-on';
-        const { already, committed } = directives.issue(MAINTENANCE, directiveRecord(on));
-        if (!(await committed)) return viewChanged();
-        if (already) return result('SUCCESS', `maintenance is already ${on ? 'on' : 'off'}`);
-        return result('SUCCESS', on ? MAINTENANCE_BEGINS : 'maintenance is off: services are managed again');
-      }
+    const { verb, who = '' } = command;
+    if (verb === 'standby' || verb === 'online') {
+      const node = deps.config().nodes.find(({ name }) => name === command.node);
+      if (node === undefined) return noSuchNode(command.node);
+      return verb === 'standby'
+        ? standby(coordinator, node, command)
+        : online(coordinator, node, { on: false, who, since: clock.wall() }, command.stay === true);
     }
+    const [key, on, done, unchanged] = CLUSTER_WIDE[verb];
+    const { already, committed } = coordinator.directives.issue(key, { on, who, since: clock.wall() });
+    return (await committed) ? result('SUCCESS', already ? unchanged : done) : viewChanged();
   }
 
   async function standby(
@@ -170,5 +146,25 @@ function isDirectiveCommand(command: RestrictCommand): command is DirectiveComma
   return command.verb !== 'reboot';
 }
 
-const MAINTENANCE_BEGINS =
-  'maintenance is on: services are not monitored, recovered, moved, started or stopped; a lost node is still fenced';
+/** The key, the new state, and the messages for a change and for no change. */
+const CLUSTER_WIDE = {
+  lock: [
+    LOCK,
+    true,
+    'the cluster is locked: no service will start until you run picket unlock',
+    'the cluster is already locked',
+  ],
+  unlock: [LOCK, false, 'the cluster is unlocked', 'the cluster is already unlocked'],
+  'maintenance-on': [
+    MAINTENANCE,
+    true,
+    'maintenance is on: services are not monitored, recovered, moved, started or stopped; a lost node is still fenced',
+    'maintenance is already on',
+  ],
+  'maintenance-off': [
+    MAINTENANCE,
+    false,
+    'maintenance is off: services are managed again',
+    'maintenance is already off',
+  ],
+} as const;

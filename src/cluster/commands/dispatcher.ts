@@ -36,7 +36,7 @@ export function createCommandDispatcher(
       const refused = isMove
         ? await refusedTargets({ ...deps, rpc: () => deps.rpc }, coordinator, command)
         : undefined;
-      if (isStopped) return { code: 'AGAIN', message: VIEW_CHANGED, owner: null };
+      if (isStopped) return VIEW_CHANGED;
       // The preferred node is resolved when the command starts, because the node may have joined or left by then.
       return coordinator.annotate(
         await commands.run(withPreferred(coordinator, command), overruled, refused),

@@ -73,7 +73,7 @@ export async function planMove(
     // The real result would describe the predicted failure as one that has happened.
     const fault = outcome.code === 'SUCCESS' ? undefined : dryRun.failure(service);
     const message = fault === undefined ? outcome.message : `${service} cannot migrate live: ${fault}`;
-    outcomes.set(service, { ...outcome, message: message === VIEW_CHANGED ? waits : message });
+    outcomes.set(service, { ...outcome, message: message === VIEW_CHANGED.message ? waits : message });
     // This gives the heartbeats their turn.
     await pause(context.clock, 0);
   }

@@ -234,6 +234,12 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     return result('AGAIN', `${node.name} restarted before it was fenced; see picket status`);
   }
 
+  function withdraw(node: NodeId, why: string): void {
+    if (requests.get(node)?.why !== why) return;
+    requests.delete(node);
+    deps.membership().consider();
+  }
+
   return {
     ...confirmations,
     async fence(command) {
@@ -251,9 +257,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     },
     async resetHung(node, why) {
       await fenceHere(node, { node: node.name, action: 'reboot', why }, true);
-      if (requests.get(node.id)?.why !== why) return;
-      requests.delete(node.id);
-      deps.membership().consider();
+      withdraw(node.id, why);
     },
     fenceAgain,
     outdatedProofs,
@@ -274,11 +278,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     withdrawDrill(node) {
       if (requests.get(node)?.drill) requests.delete(node);
     },
-    withdraw(node, why) {
-      if (requests.get(node)?.why !== why) return;
-      requests.delete(node);
-      deps.membership().consider();
-    },
+    withdraw,
     viewFormed() {
       confirmations.viewFormed();
       outdatedProofs.clear();

@@ -1,24 +1,18 @@
 /** Reasons to refuse a service command even though the service's state allows it. Used by service-commands.ts. */
 
+import type { CommandResult } from '#src/api/types/commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
+import { result } from '#src/cluster/base/result.ts';
 import { needsCleanup } from '#src/cluster/services/clean-up.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
-import { advise, messageOf } from '#src/conditions/advise.ts';
+import { advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
-import type { Step } from '#src/conditions/step.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { downtimeText, moveEffects } from '#src/resources/rules/move-effects.ts';
 import { explain, type NodeRank } from '#src/resources/rules/placement.ts';
 import type { Obstacle } from '#src/resources/rules/relations.ts';
 import type { OperatorEvent } from '#src/resources/rules/service-events.ts';
 import { followers } from './migration-plan.ts';
-
-export interface Refused {
-  readonly code: ResultCode;
-  readonly message: string;
-  /** The commands suggested in the message, as data. */
-  readonly steps?: readonly Step[];
-}
 
 type Services = Pick<
   ServiceController,
@@ -31,7 +25,7 @@ export function findObjection(
   id: string,
   event: OperatorEvent,
   owner: NodeId,
-): Refused | undefined {
+): CommandResult | undefined {
   switch (event.type) {
     case 'enable':
       return targetObjection(services, id, event) ?? dependencyObjection(services, id);
@@ -64,20 +58,19 @@ function targetObjection(
   services: Services,
   id: string,
   { type, target }: Extract<OperatorEvent, { type: 'enable' | 'relocate' | 'migrate' }>,
-): Refused | undefined {
+): CommandResult | undefined {
   if (target === 0) return undefined;
   const rank = services
     .ranks(id, { withGroup: type !== 'enable', isNamed: true })
     .find((one) => one.node === target);
-  if (rank === undefined) return { code: 'NODE', message: `node ${target} cannot run ${id}` };
+  if (rank === undefined) return result('NODE', `node ${target} cannot run ${id}`);
   // A move begins immediately, so it cannot wait for memory that is about to be released.
   const isFull = services.entry(id)?.owner !== 0 && rank.objections.some(({ kind }) => kind === 'memory');
   if (rank.eligible || (rank.passing && !isFull)) return undefined;
   if (type === 'enable' && rank.objections.every(({ kind }) => kind === 'disk')) return undefined;
   const isKept = services.keptByStandby(id).includes(rank.name);
   return {
-    code: obstacleCode(rank.obstacle),
-    message: `${rank.name} cannot run ${id}: ${rank.reasons.join('; ')}`,
+    ...result(obstacleCode(rank.obstacle), `${rank.name} cannot run ${id}: ${rank.reasons.join('; ')}`),
     ...(isKept && { steps: [picket('online', rank.name)] }),
   };
 }
@@ -87,39 +80,33 @@ function migrationObjection(
   services: Services,
   id: string,
   { target }: Extract<OperatorEvent, { type: 'migrate' }>,
-): Refused | undefined {
+): CommandResult | undefined {
   const { index, migratable } = services;
   const service = index.find(id);
   const found = service === undefined ? undefined : migratable(service);
   if (found === undefined || found.can) return undefined;
   const why = `${id} cannot migrate: ${found.why}`;
   const targetRank = services.ranks(id, { withGroup: true }).find(({ node }) => node === target);
-  if (targetRank?.eligible !== true) return { code: 'INVAL', message: why };
+  if (targetRank?.eligible !== true) return result('INVAL', why);
   const move = picket('relocate', id, targetRank.name);
   const also = downtimeText(', which', moveEffects(index, [id], 'relocate', target));
-  return {
-    code: 'INVAL',
-    ...messageOf(advise`${why}; to stop it and start it on ${targetRank.name}${also}, run: ${move}`),
-  };
+  return result('INVAL', advise`${why}; to stop it and start it on ${targetRank.name}${also}, run: ${move}`);
 }
 
 /** Refuses a migration that would split the keep_together group or stop one of its services. */
-function followerObjection(services: Services, id: string, target: NodeId): Refused | undefined {
+function followerObjection(services: Services, id: string, target: NodeId): CommandResult | undefined {
   for (const other of followers(services, id, target)) {
     const about = `${id} is kept together with ${other}`;
     const state = services.entry(other)?.state;
     if (state !== undefined && needsCleanup({ state }))
-      return {
-        code: 'DEPEND',
-        ...messageOf(advise`${about}, which is in state ${state}; see ${picket('why', other)}`),
-      };
+      return result('DEPEND', advise`${about}, which is in state ${state}; see ${picket('why', other)}`);
     const service = services.index.find(other);
     const found = service && services.migratable(service);
     if (found === undefined || found.can) continue;
     const move = picket('relocate', id, services.ranks(id).find(({ node }) => node === target)?.name ?? '');
     const also = downtimeText(', which', moveEffects(services.index, [id], 'relocate', target));
     const advice = advise`${about}, which cannot migrate: ${found.why}. To stop it and start it on that node${also}, run: ${move}`;
-    return { code: 'DEPEND', ...messageOf(advice) };
+    return result('DEPEND', advice);
   }
   return undefined;
 }
@@ -128,7 +115,7 @@ function followerObjection(services: Services, id: string, target: NodeId): Refu
  * Refuses to enable a service whose dependency stays down until an operator intervenes. As in rgmanager, the refused
  * command leaves the service's state unchanged.
  */
-function dependencyObjection(services: Services, id: string): Refused | undefined {
+function dependencyObjection(services: Services, id: string): CommandResult | undefined {
   const { index } = services;
   const service = index.find(id);
   const entry = services.entry(id);
@@ -147,20 +134,20 @@ function dependencyObjection(services: Services, id: string): Refused | undefine
     const advice = stuck
       ? advise`${what}: see ${first}`
       : advise`${what}: enable the dependency first (${first})`;
-    return { code: 'DEPEND', ...messageOf(advice) };
+    return result('DEPEND', advice);
   }
   return undefined;
 }
 
 /** Refuses the command if a frozen dependent service would have to stop first, because Picket must not touch it. */
-function frozenDependent({ index, entry }: Services, id: string): Refused | undefined {
+function frozenDependent({ index, entry }: Services, id: string): CommandResult | undefined {
   const owner = entry(id)?.owner ?? 0;
   if (owner === 0) return undefined;
   const frozen = index.dependents(id).find((one) => entry(one.id)?.owner === owner && entry(one.id)?.frozen);
   if (frozen === undefined) return undefined;
   const thaw = picket('thaw', frozen.id);
   const advice = advise`${frozen.id} depends on ${id} and is frozen: thaw it first (${thaw})`;
-  return { code: 'DEPEND', ...messageOf(advice) };
+  return result('DEPEND', advice);
 }
 
 /** Refuses to move a service that no other node can run. A relocation would cause needless downtime. */
@@ -169,11 +156,11 @@ function noTargetObjection(
   id: string,
   { target }: Extract<OperatorEvent, { type: 'relocate' | 'migrate' }>,
   owner: NodeId,
-): Refused | undefined {
+): CommandResult | undefined {
   if (target !== 0 || owner === 0) return undefined;
   const others = services.ranks(id, { avoid: owner, withGroup: true }).filter(({ node }) => node !== owner);
   if (others.some(({ eligible }) => eligible)) return undefined;
-  return { code: commonCode(others), message: `no other node can run ${id}: ${explain(others).join('; ')}` };
+  return result(commonCode(others), `no other node can run ${id}: ${explain(others).join('; ')}`);
 }
 
 /**
@@ -181,31 +168,17 @@ function noTargetObjection(
  */
 export function commonCode(ranks: readonly NodeRank[]): ResultCode {
   const [first, ...more] = new Set(ranks.map(({ obstacle }) => obstacle).filter((one) => one !== 'member'));
-  const isRelation = ['exclusive', 'depend', 'apart', 'yields', 'together'].includes(first ?? '');
-  return isRelation && more.length === 0 ? obstacleCode(first) : 'DOMAIN';
+  return more.length === 0 ? ((first && RELATION_CODES[first]) ?? 'DOMAIN') : 'DOMAIN';
 }
 
-function obstacleCode(obstacle: Obstacle | undefined): ResultCode {
-  switch (obstacle) {
-    case 'exclusive':
-      return 'EXCL';
-    case 'depend':
-    case 'apart':
-    case 'yields':
-    case 'together':
-      return 'DEPEND';
-    case 'domain':
-    case 'only':
-      return 'DOMAIN';
-    case 'member':
-    case 'ready':
-    case 'health':
-    case 'network':
-    case 'storage':
-    case 'memory':
-    case 'failed':
-    case 'disk':
-    case undefined:
-      return 'NODE';
-  }
+const RELATION_CODES: Partial<Record<Obstacle, ResultCode>> = {
+  exclusive: 'EXCL',
+  depend: 'DEPEND',
+  apart: 'DEPEND',
+  yields: 'DEPEND',
+  together: 'DEPEND',
+};
+
+function obstacleCode(obstacle: Obstacle = 'member'): ResultCode {
+  return RELATION_CODES[obstacle] ?? (obstacle === 'domain' || obstacle === 'only' ? 'DOMAIN' : 'NODE');
 }

@@ -9,6 +9,7 @@ import type { Millis } from '#src/base/ports.ts';
 import { mapInSlices } from '#src/base/time-slices.ts';
 import type { ArgumentOf } from '#src/cluster/base/calls.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { PendingWaits } from '#src/cluster/base/pending-waits.ts';
 import { noSuchNode, result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
@@ -49,7 +50,7 @@ const NOTHING = { moves: [], stays: [], warnings: [] };
 export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
   const { clock, config, agents, nodeName } = deps;
   let current: (Rebalance & { readonly command: string; readonly since: Millis }) | undefined;
-  const forwarded = new Set<Condition>();
+  const forwarded = new PendingWaits();
 
   /** Tests the migration connections. A member that does not reply causes only a warning. */
   async function contextOf(coordinator: Coordinator): Promise<PlanContext> {
@@ -153,11 +154,7 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
     const command = `rebalance${request.who ? ` (${request.who})` : ''}`;
     if (coordinator === undefined) {
       const wait = condition('command.forwarded', { command, since: clock.wall() });
-      forwarded.add(wait);
-      const outcome = await deps
-        .rpc()
-        .forward('rebalance', request)
-        .finally(() => forwarded.delete(wait));
+      const outcome = await forwarded.track(wait, deps.rpc().forward('rebalance', request));
       // A coordinator that was able to reply has added its own advice.
       if (outcome.code !== 'AGAIN' || (outcome.steps ?? []).length > 0) return outcome;
       return result(
@@ -216,7 +213,7 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
     },
     skip: (service, why) => current?.skip(service, why) ?? false,
     waits() {
-      if (current === undefined) return [...forwarded];
+      if (current === undefined) return forwarded.waits();
       const { command, since } = current;
       const end = advise`its guests have migrated; ${picket('rebalance', '--cancel')} empties the queue`;
       return [

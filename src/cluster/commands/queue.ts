@@ -6,6 +6,7 @@
 import type { CommandResult, ServiceCommand, ServiceVerb } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { result } from '#src/cluster/base/result.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -44,8 +45,10 @@ interface Item {
 
 const INTERRUPTS: ReadonlySet<ServiceVerb> = new Set<ServiceVerb>(['stop', 'disable']);
 
-export const VIEW_CHANGED =
-  'the view changed during the command; any recorded change still takes effect; see picket status';
+export const VIEW_CHANGED = result(
+  'AGAIN',
+  'the view changed during the command; any recorded change still takes effect; see picket status',
+);
 
 export function createCommandQueue(deps: CommandQueueDeps): CommandQueue {
   const queues = new Map<string, Item[]>();
@@ -55,11 +58,7 @@ export function createCommandQueue(deps: CommandQueueDeps): CommandQueue {
     if (item.state !== 'waiting') return;
     item.state = 'begun';
     const { command, end } = item;
-    end(
-      stopped
-        ? { code: 'AGAIN', message: VIEW_CHANGED, owner: null }
-        : await deps.run(command, () => item.overruled),
-    );
+    end(stopped ? VIEW_CHANGED : await deps.run(command, () => item.overruled));
   }
 
   /** Cancels the commands that precede a stop or disable, so that none takes effect after the operator's last one. */
@@ -67,7 +66,7 @@ export function createCommandQueue(deps: CommandQueueDeps): CommandQueue {
     for (const item of queue) {
       const message = `${commandText(item.command)} was canceled by a later command: ${by}`;
       // A command that has been dequeued may still be waiting for a transition of the service.
-      item.overruled ??= { code: 'FAIL', message, owner: null };
+      item.overruled ??= result('FAIL', message);
       if (item.state !== 'waiting') continue;
       item.state = 'superseded';
       item.end(item.overruled);
@@ -91,9 +90,9 @@ export function createCommandQueue(deps: CommandQueueDeps): CommandQueue {
         command,
         since: deps.clock.wall(),
         promise,
-        end: (result) => {
+        end: (outcome) => {
           leave(id, item);
-          resolve(result);
+          resolve(outcome);
         },
         state: 'waiting',
         overruled: undefined,
@@ -120,8 +119,12 @@ export function createCommandQueue(deps: CommandQueueDeps): CommandQueue {
   };
 }
 
+export function forwardedWait(command: ServiceCommand, since: Millis): Condition {
+  return condition('command.forwarded', { command: commandText(command), since });
+}
+
 /** Formats a command as `relocate service:web to node2 (root)`. */
-export function commandText({ verb, service, node, who }: ServiceCommand): string {
+function commandText({ verb, service, node, who }: ServiceCommand): string {
   const where = node === undefined ? '' : ` to ${node}`;
   const by = who === undefined || who === '' ? '' : ` (${who})`;
   return `${verb} ${serviceId(service)}${where}${by}`;

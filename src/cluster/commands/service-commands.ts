@@ -6,13 +6,11 @@ import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import { durationText } from '#src/base/elapsed-time.ts';
 import type { Clock, Millis } from '#src/base/ports.ts';
-import type { Performed } from '#src/cluster/base/cluster-rpc.ts';
-import { noSuchNode } from '#src/cluster/base/result.ts';
+import { noSuchNode, result as plainResult } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { copiesFound, needsCleanup, whyOf } from '#src/cluster/services/clean-up.ts';
-import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { findCopies } from '#src/cluster/services/copies.ts';
-import { advise, messageOf } from '#src/conditions/advise.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
 import { inState, mentions } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
@@ -59,12 +57,6 @@ export interface ServiceCommands {
  */
 const COMMAND_TIMEOUT_MS: Millis = 15 * 60_000;
 
-interface Waiter {
-  /** Result of the command, once there is one. */
-  readonly poll: () => CommandResult | undefined;
-  readonly resolve: (result: CommandResult) => void;
-}
-
 /** A command that the service has accepted. */
 interface Accepted {
   /** For a migration, this includes the chosen target. */
@@ -79,7 +71,8 @@ interface Accepted {
 
 export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommands {
   const { services } = deps.coordinator;
-  const waiters = new Set<Waiter>();
+  /** For each waiting command, the function that ends it and the one that polls its result. */
+  const waiters = new Map<(value: CommandResult) => void, () => CommandResult | undefined>();
   /** Aborted when the view ends. */
   const over = new AbortController();
 
@@ -87,8 +80,12 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     return deps.nodes().find((node) => node.id === id)?.name ?? null;
   }
 
-  function result(code: ResultCode, message: string, entry: ServiceEntry | undefined): CommandResult {
-    return { code, message, owner: nameOf(entry?.owner ?? 0) };
+  /** 0 means any node. */
+  const targetOf = (node: string | undefined): NodeId | undefined =>
+    node === undefined ? 0 : deps.nodes().find(({ name }) => name === node)?.id;
+
+  function result(code: ResultCode, message: string | Advice, entry?: ServiceEntry): CommandResult {
+    return { ...plainResult(code, message), owner: nameOf(entry?.owner ?? 0) };
   }
 
   function wait(
@@ -96,25 +93,21 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     late: () => CommandResult,
     ids: readonly string[] = [],
   ): Promise<CommandResult> {
-    const now = poll();
+    const now = poll() ?? (over.signal.aborted ? VIEW_CHANGED : undefined);
     if (now !== undefined) return Promise.resolve(now);
-    if (over.signal.aborted) return Promise.resolve({ code: 'AGAIN', message: VIEW_CHANGED, owner: null });
     const { promise, resolve } = Promise.withResolvers<CommandResult>();
-    const waiter: Waiter = {
-      poll,
-      resolve: (value) => {
-        cancel();
-        waiters.delete(waiter);
-        resolve(value);
-      },
+    const end = (value: CommandResult): void => {
+      cancel();
+      waiters.delete(end);
+      resolve(value);
     };
     const expire = (): void => {
       if (ids.some((id) => isMigrating(services.entry(id))))
         cancel = deps.clock.after(COMMAND_TIMEOUT_MS, expire);
-      else waiter.resolve(late());
+      else end(late());
     };
     let cancel = deps.clock.after(COMMAND_TIMEOUT_MS, expire);
-    waiters.add(waiter);
+    waiters.set(end, poll);
     return promise;
   }
 
@@ -125,21 +118,10 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
   ): Promise<CommandResult> {
     const id = serviceId(command.service);
     const instances = services.index.instances(id);
-    if (instances.length > 0) {
-      const { members } = deps.coordinator.view;
-      const isMember = (node: NodeId): boolean => members.some((member) => member.id === node);
-      return runOnInstances(
-        { ...command, service: id },
-        instances,
-        (node) => nameOf(node) ?? '',
-        isMember,
-        (one) => run(one, overruled),
-      );
-    }
+    if (instances.length > 0) return runOnInstances({ ...command, service: id }, instances, overruled);
     if (services.entry(id) === undefined)
-      return result('NOSERVICE', noSuchService(id, services.index.services), undefined);
-    const target =
-      command.node === undefined ? 0 : deps.nodes().find((node) => node.name === command.node)?.id;
+      return result('NOSERVICE', noSuchService(id, services.index.services));
+    const target = targetOf(command.node);
     if (target === undefined) return noSuchNode(command.node);
     const event = toEvent(command, target);
     const copies = await copiesObjection(id, command);
@@ -149,9 +131,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
       services.retry(id, target);
     const taken = await submit(id, command, event, overruled, unfit);
     if ('code' in taken) return taken;
-    if (event.type === 'convalesce') {
-      return convalesce({ services, perform: deps.coordinator.perform, nodeName: nameOf }, id);
-    }
+    if (event.type === 'convalesce') return convalesce(id);
     services.evaluate();
     const done = await wait(
       () => groupOutcome(id, taken),
@@ -165,8 +145,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     );
     // A command is done only when every member has stored its result (S8).
     if (done.code !== 'SUCCESS') return done;
-    for (const each of [id, ...taken.group])
-      if (!(await services.committed(each))) return { code: 'AGAIN', message: VIEW_CHANGED, owner: null };
+    for (const each of [id, ...taken.group]) if (!(await services.committed(each))) return VIEW_CHANGED;
     return taken.effects === undefined
       ? done
       : { ...done, message: done.message + downtimeText('. The move', taken.effects) };
@@ -242,10 +221,10 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     const { perform, view } = deps.coordinator;
     const members = view.members.map((member) => member.id);
     const copies = await findCopies({ perform, members, clock: deps.clock, over: over.signal }, id);
-    if (over.signal.aborted) return { code: 'AGAIN', message: VIEW_CHANGED, owner: null };
+    if (over.signal.aborted) return VIEW_CHANGED;
     const isOverridden = althoughUnclear && copies.running.length === 0;
     const found = isOverridden ? undefined : copiesFound(id, copies, deps.nodes());
-    return found && { code: 'ABORT', ...messageOf(found), owner: nameOf(entry.owner) };
+    return found && result('ABORT', found, entry);
   }
 
   function refused(id: string, refusal: Refusal, entry: ServiceEntry | undefined): CommandResult {
@@ -257,12 +236,11 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     ) {
       const owner = nameOf(entry.owner) ?? '';
       const why = advise`${id} is waiting for ${owner} to be fenced, because ${owner} is lost and may still be running it. For details, run: ${picket('why', owner)}`;
-      return { code: 'FENCE', ...messageOf(why), owner };
+      return result('FENCE', why, entry);
     }
     const isStuck = entry !== undefined && needsCleanup(entry) && refusal.code !== 'FROZEN';
     if (!isStuck) return { ...refusal, owner: nameOf(entry?.owner ?? 0) };
-    const why = advise`${refusal.message}: ${whyOf(id, entry, deps.nodes())}`;
-    return { code: refusal.code, ...messageOf(why), owner: nameOf(entry.owner) };
+    return result(refusal.code, advise`${refusal.message}: ${whyOf(id, entry, deps.nodes())}`, entry);
   }
 
   /** A target of 0 means any other node. */
@@ -307,13 +285,11 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
   function outcome(id: string, event: OperatorEvent, ownerBefore: NodeId): CommandResult | undefined {
     const { type: verb } = event;
     const entry = services.entry(id);
-    if (entry === undefined) return result('NOSERVICE', `there is no ${id} in cluster.xml`, undefined);
+    if (entry === undefined) return result('NOSERVICE', `there is no ${id} in cluster.xml`);
     if (verb === 'freeze') return result('SUCCESS', `${id} is frozen${freezeWarning(id, entry)}`, entry);
     if (verb === 'thaw') return result('SUCCESS', `${id} is thawed`, entry);
-    if (needsCleanup(entry)) {
-      const why = advise`${id} ${inState(entry.state)}: ${whyOf(id, entry, deps.nodes())}`;
-      return { code: 'ABORT', ...messageOf(why), owner: nameOf(entry.owner) };
-    }
+    if (needsCleanup(entry))
+      return result('ABORT', advise`${id} ${inState(entry.state)}: ${whyOf(id, entry, deps.nodes())}`, entry);
     const slow = verb === 'enable' || verb === 'convalesce' ? undefined : canceledStop(entry);
     if (slow !== undefined) return leftRunning(id, event, entry, slow);
     switch (event.type) {
@@ -343,7 +319,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
         ? 'If it shuts down within an hour, it stays disabled'
         : 'If it shuts down later, Picket recovers it';
     const message = advise`${why}. ${late}. To power it off, which loses its unsaved data, run: ${force}`;
-    return { code: isMove ? 'RELO' : 'FAIL', ...messageOf(message), owner: nameOf(entry.owner) };
+    return result(isMove ? 'RELO' : 'FAIL', message, entry);
   }
 
   function freezeWarning(id: string, { owner }: ServiceEntry): string {
@@ -413,116 +389,85 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     return result(pending ? 'FENCE' : 'FAIL', `${id} was not started: ${why}`, entry);
   }
 
+  /**
+   * Asks the owner to start the stopped resources of a running service, once the state machine has accepted the command.
+   * The other resources are not touched, and a concurrent stop takes precedence.
+   */
+  async function convalesce(id: string): Promise<CommandResult> {
+    const entry = services.entry(id);
+    if (entry === undefined) return result('NOSERVICE', `there is no ${id} in cluster.xml`);
+    const performed = await deps.coordinator.perform(entry.owner, id, 'convalesce');
+    if (performed.kind === 'unknown')
+      return result('AGAIN', `the result is unknown (${performed.reason}); see picket status`, entry);
+    if (!performed.ok) return result('FAIL', `still down: ${performed.reason}`, entry);
+    services.apply(id, { type: 'parts', node: entry.owner, partial: [] });
+    return (await services.committed(id))
+      ? result('SUCCESS', `all resources of ${id} are running on ${nameOf(entry.owner)}`, entry)
+      : result('AGAIN', 'the view changed during the command; see picket status', entry);
+  }
+
+  /** Executes one command per instance of a service with instances="all", or only for the node that the command names. */
+  async function runOnInstances(
+    { node, ...rest }: ServiceCommand,
+    instances: readonly ServiceConfig[],
+    overruled: Overruled,
+  ): Promise<CommandResult> {
+    if (rest.verb === 'relocate' || rest.verb === 'migrate')
+      return result('INVAL', `${rest.service} has an instance on every node and cannot be moved`);
+    const picked = instances.filter(({ only }) => node === undefined || nameOf(only ?? 0) === node);
+    if (picked.length === 0) return result('NODE', `${rest.service} has no instance on ${node}`);
+    const results = await Promise.all(
+      picked.map(async (instance) => {
+        const result = await run({ ...rest, service: instance.id }, overruled);
+        const isMember = deps.coordinator.view.members.some(({ id }) => id === instance.only);
+        return { instance, result, good: isGood(result, isMember) };
+      }),
+    );
+    const owners = results.flatMap(({ result }) => result.owner ?? []);
+    const owner = owners.length === 0 ? null : owners.join(', ');
+    const failed = results.filter(({ good }) => !good);
+    const [first] = failed;
+    if (first === undefined) {
+      const running = results.every(({ result }) => result.code === 'RUN');
+      const message = results.map(({ result }) => result.message).join('; ');
+      return { code: running ? 'RUN' : 'SUCCESS', message, owner };
+    }
+    const count =
+      failed.length === results.length ? '' : `${failed.length} of ${results.length} instances failed: `;
+    const messages = failed.map(({ instance, result }) =>
+      mentions(result.message, instance.id) ? result.message : `${instance.id}: ${result.message}`,
+    );
+    return { code: first.result.code, message: `${count}${messages.join('; ')}`, owner };
+  }
+
   return {
     run,
     wait,
     refusal({ verb, service, node }) {
       const id = serviceId(service);
       const entry = services.entry(id);
-      const target = node === undefined ? 0 : deps.nodes().find(({ name }) => name === node)?.id;
+      const target = targetOf(node);
       if (verb !== 'migrate' || target === undefined || entry?.state !== 'migrating') return undefined;
       const joined = joinMigration(id, entry, target);
       return joined?.code === 'SUCCESS' ? undefined : joined;
     },
     check() {
-      for (const waiter of [...waiters]) {
-        const now = waiter.poll();
-        if (now !== undefined) waiter.resolve(now);
+      for (const [end, poll] of [...waiters]) {
+        const now = poll();
+        if (now !== undefined) end(now);
       }
     },
     stop() {
       over.abort();
-      for (const waiter of [...waiters])
-        waiter.resolve({ code: 'AGAIN', message: VIEW_CHANGED, owner: null });
+      for (const end of waiters.keys()) end(VIEW_CHANGED);
     },
   };
 }
 
 function toEvent({ verb, who = '', force = false }: ServiceCommand, target: NodeId): OperatorEvent {
-  const graceful = !force;
-  switch (verb) {
-    case 'enable':
-    case 'relocate':
-    case 'migrate':
-      return { type: verb, target, who, graceful };
-    default:
-      return { type: verb, who, graceful };
-  }
-}
-
-/** Dependencies of `clusvcadm -c` and `picket convalesce`, which start the stopped resources of a running service. */
-interface ConvalesceDeps {
-  readonly services: Pick<ServiceController, 'entry' | 'apply' | 'committed'>;
-  readonly perform: (node: NodeId, service: string, operation: 'convalesce') => Promise<Performed>;
-  readonly nodeName: (id: NodeId) => string | null;
-}
-
-/**
- * Asks the owner to start the stopped resources, once the service's state machine has accepted the command. The other
- * resources are not touched, and a concurrent stop takes precedence.
- */
-async function convalesce(deps: ConvalesceDeps, id: string): Promise<CommandResult> {
-  const { services } = deps;
-  const entry = services.entry(id);
-  const owner = deps.nodeName(entry?.owner ?? 0);
-  if (entry === undefined)
-    return { code: 'NOSERVICE', message: `there is no ${id} in cluster.xml`, owner: null };
-  const performed = await deps.perform(entry.owner, id, 'convalesce');
-  if (performed.kind === 'unknown') {
-    const message = `the result is unknown (${performed.reason}); see picket status`;
-    return { code: 'AGAIN', message, owner };
-  }
-  if (!performed.ok) return { code: 'FAIL', message: `still down: ${performed.reason}`, owner };
-  services.apply(id, { type: 'parts', node: entry.owner, partial: [] });
-  if (!(await services.committed(id))) {
-    return { code: 'AGAIN', message: 'the view changed during the command; see picket status', owner };
-  }
-  return { code: 'SUCCESS', message: `all resources of ${id} are running on ${owner}`, owner };
-}
-
-/**
- * Executes a command on a service with instances="all" as one command per instance. If the command names a node, only
- * the instance on that node is affected. `instances` lists all instances of the service. `isMember` returns whether a
- * node is online, so that its instance can respond to the command.
- */
-async function runOnInstances(
-  command: ServiceCommand,
-  instances: readonly ServiceConfig[],
-  nodeName: (id: number) => string,
-  isMember: (id: number) => boolean,
-  run: (command: ServiceCommand) => Promise<CommandResult>,
-): Promise<CommandResult> {
-  const { node, ...rest } = command;
-  if (command.verb === 'relocate' || command.verb === 'migrate') {
-    const message = `${command.service} has an instance on every node and cannot be moved`;
-    return { code: 'INVAL', message, owner: null };
-  }
-  const picked =
-    node === undefined ? instances : instances.filter(({ only }) => nodeName(only ?? 0) === node);
-  if (picked.length === 0) {
-    return { code: 'NODE', message: `${command.service} has no instance on ${node}`, owner: null };
-  }
-  const results = await Promise.all(
-    picked.map(async (instance) => {
-      const result = await run({ ...rest, service: instance.id });
-      return { instance, result, good: isGood(result, isMember(instance.only ?? 0)) };
-    }),
-  );
-  const owners = results.flatMap(({ result }) => result.owner ?? []);
-  const owner = owners.length === 0 ? null : owners.join(', ');
-  const failed = results.filter(({ good }) => !good);
-  const [first] = failed;
-  if (first === undefined) {
-    const running = results.every(({ result }) => result.code === 'RUN');
-    const message = results.map(({ result }) => result.message).join('; ');
-    return { code: running ? 'RUN' : 'SUCCESS', message, owner };
-  }
-  const count =
-    failed.length === results.length ? '' : `${failed.length} of ${results.length} instances failed: `;
-  const messages = failed.map(({ instance, result }) =>
-    mentions(result.message, instance.id) ? result.message : `${instance.id}: ${result.message}`,
-  );
-  return { code: first.result.code, message: `${count}${messages.join('; ')}`, owner };
+  return verb === 'enable' || verb === 'relocate' || verb === 'migrate'
+    ? { type: verb, target, who, graceful: !force }
+    : { type: verb, who, graceful: !force };
 }
 
 /** Whether the result is acceptable. That includes an instance that is already running or whose node is offline. */

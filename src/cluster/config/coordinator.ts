@@ -79,6 +79,11 @@ const QUIET_MS: Millis = 30_000;
 const LONGEST_WAIT_MS: Millis = 10 * 60_000;
 const RECHECK_MS: Millis = 2_000;
 
+const UNCHANGED = 'the active configuration is unchanged';
+const RENUMBER = 'To apply the file as the next version, use picket config apply';
+
+const refuse: typeof pushResult = (code, why, problems) => pushResult(code, `${why}; ${UNCHANGED}`, problems);
+
 export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoordinator {
   const { self, view, localConfig, clock, nextChange } = deps;
   const members = view.members.map(({ id }) => id);
@@ -132,9 +137,6 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     follows,
   });
 
-  const UNCHANGED = 'the active configuration is unchanged';
-  const RENUMBER = 'To apply the file as the next version, use picket config apply';
-
   /** Returns a reason to reject the version that this node can determine without asking other members. */
   function refusal(next: Configuration): ConfigPushResult | undefined {
     const { version } = next.config;
@@ -163,22 +165,20 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     if (succession !== undefined) {
       const remedies = successionRemedies(succession).map(({ text }) => text);
       const code = succession.isUsable ? 'AGAIN' : 'FAIL';
-      return pushResult(code, `${successionCause(succession)}; ${UNCHANGED}`, remedies);
+      return refuse(code, successionCause(succession), remedies);
     }
     const behind = localConfig.behind();
-    return behind === undefined ? undefined : pushResult('AGAIN', `${behind}; ${UNCHANGED}`);
+    return behind === undefined ? undefined : refuse('AGAIN', behind);
   }
 
   /** With `wait`, resolves only when the services have been updated. */
   async function push(command: ConfigPushCommand, wait: boolean): Promise<ConfigPushResult> {
     const { text } = command;
     const long = tooLong(Buffer.byteLength(text));
-    if (long !== undefined) return pushResult('INVAL', `${long} (${TOO_LONG_HINT}); ${UNCHANGED}`);
-    if (!deps.quorate())
-      return pushResult('QUORUM', `cannot apply a new version without quorum; ${UNCHANGED}`);
+    if (long !== undefined) return refuse('INVAL', `${long} (${TOO_LONG_HINT})`);
+    if (!deps.quorate()) return refuse('QUORUM', 'cannot apply a new version without quorum');
     const { configuration, problems } = await deps.parse(text, command.name ?? 'cluster.xml');
-    if (configuration === undefined)
-      return pushResult('INVAL', `cluster.xml has errors; ${UNCHANGED}`, problems);
+    if (configuration === undefined) return refuse('INVAL', 'cluster.xml has errors', problems);
     const { digest } = configuration;
     // As with any command, an identical second push waits for the result of the first. It must not report success
     // earlier, because a version that is still being stored is not active yet (S8).
@@ -187,7 +187,7 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
       return pushResult('SUCCESS', `${nameOf(configuration)} is already active`, problems);
     const refused = refusal(configuration);
     if (refused !== undefined) return refused;
-    if (pushing !== undefined) return pushResult('AGAIN', `another version is being applied; ${UNCHANGED}`);
+    if (pushing !== undefined) return refuse('AGAIN', 'another version is being applied');
     const begun = activate(configuration, command, wait).then((done) => {
       pushing = undefined;
       rollout.resume();
@@ -219,17 +219,10 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     ]);
     const busy = record?.changing.map(({ service }) => service).join(', ');
     if (!quiet)
-      return pushResult(
-        'AGAIN',
-        `version ${record?.version} is still being applied to ${busy}: try again; ${UNCHANGED}`,
-      );
+      return refuse('AGAIN', `version ${record?.version} is still being applied to ${busy}: try again`);
     const wrong = await prepare(next);
     if (wrong.length > 0) {
-      return pushResult(
-        'FAIL',
-        `${nameOf(next)} was rejected and is not used by any node; ${UNCHANGED}`,
-        wrong,
-      );
+      return refuse('FAIL', `${nameOf(next)} was rejected and is not used by any node`, wrong);
     }
     const change = {
       active: localConfig.config,
@@ -240,13 +233,12 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     };
     const what = { text: next.text, name: command.name ?? 'cluster.xml', only: 'new' } as const;
     const outage = deps.checkHosts && (await outageReasons(change, deps.checkHosts.bind(undefined, what)));
-    if (outage !== undefined && outage.length > 0)
-      return pushResult('FAIL', `${OUTAGE}; ${UNCHANGED}`, outage);
+    if (outage !== undefined && outage.length > 0) return refuse('FAIL', OUTAGE, outage);
     // Services may have moved or changed while the members were checking the version.
     const plan = planChange(localConfig.config, next.config, record, deps.ledger(), deps.agents);
     if (plan.objections.length > 0) {
       const texts = plan.objections.map(({ text }) => text);
-      const refused = pushResult('FAIL', `this version cannot be applied now; ${UNCHANGED}`, texts);
+      const refused = refuse('FAIL', 'this version cannot be applied now', texts);
       return { ...refused, steps: plan.objections.flatMap(({ steps }) => steps) };
     }
     const { who: by, why } = command;
@@ -412,7 +404,7 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
       const { since, ...end } = undecided;
       return [condition('config.conflict', { since, end })];
     },
-    heldBack: (service) => rollout.heldBack(service),
+    heldBack: rollout.heldBack,
     isChanging: (service) => pendingChange(record, service) !== undefined,
     cleared,
     notReady: (node) =>

@@ -38,10 +38,6 @@ export function createDaemonControl(deps: DaemonControlDeps): DaemonControl {
     use(next);
   }
 
-  function keyObjections(next: ClusterKeys): readonly string[] {
-    return rotationObjections(keys, next, keysOfPeers(membership(), nodeName));
-  }
-
   async function startObjection(file?: Configuration): Promise<string | undefined> {
     const next = await node.checkStart?.(configManager.localConfig.current, file);
     if (next === undefined || typeof next === 'string') return next;
@@ -90,7 +86,7 @@ export function createDaemonControl(deps: DaemonControlDeps): DaemonControl {
           nextKeys.problem,
         ]);
       }
-      const unsafe = keyObjections(nextKeys);
+      const unsafe = rotationObjections(keys, nextKeys, keysOfPeers(membership(), nodeName));
       if (unsafe.length > 0)
         return refuse('these keys would cut off other nodes; the active keys are unchanged', unsafe);
       const { digest, text } = next;

@@ -314,18 +314,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
       },
     },
     apply: push,
-    restore: (command) =>
-      restoreVersion(
-        {
-          source,
-          nodeName,
-          localConfig,
-          push,
-          history: source.store.history,
-          textOf: async (digest) => (await source.store.get(digest)) ?? fetch(digest),
-        },
-        command,
-      ),
+    restore: (command) => restoreVersion({ source, nodeName, localConfig, push, fetch }, command),
     async show(version) {
       const entry = await inUse();
       if (version === undefined || version === entry.version) return document(localConfig.current, entry);

@@ -6,7 +6,6 @@
 import type { ConfigRestoreCommand } from '#src/api/operations.ts';
 import type { ConfigPushCommand } from '#src/api/types/commands.ts';
 import type { ConfigPushResult } from '#src/api/types/config-results.ts';
-import type { HistoryEntry } from '#src/cluster/base/config-history.ts';
 import type { ConfigurationSource } from '#src/cluster/base/configuration.ts';
 import { pushResult } from '#src/cluster/base/result.ts';
 import { nameOf } from '#src/cluster/ledger/config-record.ts';
@@ -14,12 +13,11 @@ import type { LocalConfig } from './local-config.ts';
 import { restartObjections } from './restart-parts.ts';
 
 export interface RestoreDeps {
-  readonly source: Pick<ConfigurationSource, 'path' | 'parse' | 'withVersion'>;
+  readonly source: ConfigurationSource;
   readonly nodeName: string;
-  readonly localConfig: Pick<LocalConfig, 'behind' | 'config' | 'current' | 'reread' | 'replaceFile'>;
-  readonly history: () => Promise<readonly HistoryEntry[]>;
-  /** Gets a version's text from this node or another member; undefined if no member has it. */
-  readonly textOf: (digest: string) => Promise<string | undefined>;
+  readonly localConfig: LocalConfig;
+  /** Gets a version's text from another member; undefined if no member has it. */
+  readonly fetch: (digest: string) => Promise<string | undefined>;
   readonly push: (command: ConfigPushCommand) => Promise<ConfigPushResult>;
 }
 
@@ -40,8 +38,8 @@ export async function restoreVersion(
       'INVAL',
       `${active}; to overwrite this node's file with it, run picket config restore --file`,
     );
-  const entry = (await deps.history()).find((one) => one.version === version);
-  const text = entry === undefined ? undefined : await deps.textOf(entry.digest);
+  const entry = (await source.store.history()).find((one) => one.version === version);
+  const text = entry && ((await source.store.get(entry.digest)) ?? (await deps.fetch(entry.digest)));
   const next = text === undefined ? undefined : source.withVersion(text, current.config.version + 1);
   if (text === undefined || next === undefined)
     return pushResult(

@@ -115,9 +115,7 @@ export function createRollout(deps: RolloutDeps): Rollout {
     // The service keeps its position, so that it starts again before the rollout stops further services.
     const rest = record.changing.toSpliced(at < 0 ? Infinity : at, 1, ...(next === undefined ? [] : [next]));
     const value: ConfigRecord = { ...record, changing: rest };
-    await deps.submit(
-      new Map<string, unknown>(more === undefined ? [[CONFIG_KEY, value]] : [[CONFIG_KEY, value], more]),
-    );
+    await deps.submit(new Map<string, unknown>([[CONFIG_KEY, value], ...(more ? [more] : [])]));
   }
 
   function heldBack(id: string): string | undefined {

@@ -48,29 +48,22 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { RecordKind } from '#src/wire/record-kind.ts';
 import { serviceText } from './service-message.ts';
 
-export interface EventDiff {
-  /**
-   * Emits events for the changes since the last call. After startup, only the changes of the current view are emitted,
-   * because only the other members have the times of earlier changes.
-   */
-  emitChanges(ledger: Ledger, view: Epoch): void;
-}
+type NodeName = (id: NodeId) => string;
+export type EmitChanges = (ledger: Ledger, view: Epoch) => void;
 
-/** `initial` is the ledger with which the daemon started. */
-export function createEventDiff(
-  nodeName: (id: NodeId) => string,
-  events: EventLog,
-  initial: Ledger,
-): EventDiff {
+/**
+ * Returns a function that emits the events for the changes since its last call. After startup, only the changes of the
+ * current view are emitted, because only the other members have the times of earlier changes. `initial` is the ledger
+ * with which the daemon started.
+ */
+export function createEventDiff(nodeName: NodeName, events: EventLog, initial: Ledger): EmitChanges {
   let reported: Ledger | undefined;
-  return {
-    emitChanges(ledger, view) {
-      if (ledger === reported) return;
-      const before = reported ?? olderRecords(ledger, view);
-      // A change that causes an exception must not prevent the events of later changes.
-      reported = ledger;
-      for (const event of ledgerEvents(before, ledger, nodeName, initial)) events.emit(event, 'cluster');
-    },
+  return (ledger, view) => {
+    if (ledger === reported) return;
+    const before = reported ?? olderRecords(ledger, view);
+    // A change that causes an exception must not prevent the events of later changes.
+    reported = ledger;
+    for (const event of ledgerEvents(before, ledger, nodeName, initial)) events.emit(event, 'cluster');
   };
 }
 
@@ -95,7 +88,7 @@ function isMember(value: unknown): value is NodeRecord {
 export function ledgerEvents(
   before: Ledger,
   after: Ledger,
-  nodeName: (id: NodeId) => string,
+  nodeName: NodeName,
   initial: Ledger = before,
 ): readonly EventFields[] {
   const order = (key: string): number => {
@@ -114,16 +107,10 @@ export function ledgerEvents(
         return record === undefined ? [] : events(kind.read(before.get(key)?.value), record);
       };
       if (isServiceKey(key))
-        return read(SERVICE_RECORD, (old, entry) =>
-          serviceEvents(
-            key,
-            old,
-            entry,
-            hasFailed(old ?? serviceEntry(initial, key), entry),
-            takenOver,
-            nodeName,
-          ),
-        );
+        return read(SERVICE_RECORD, (old, entry) => {
+          const isFailure = hasFailed(old ?? serviceEntry(initial, key), entry);
+          return serviceEvents(key, old, entry, isFailure, takenOver, nodeName);
+        });
       if (key.startsWith('node:'))
         return read(NODE_RECORD, (old, record) =>
           nodeEvents(Number(key.slice(5)), old, record, after, nodeName),
@@ -137,7 +124,9 @@ export function ledgerEvents(
         return read(LET_IN_RECORD, (old, record) => letInEvents(nodeName(invited), old, record));
       if (isDirectiveKey(key))
         return read(DIRECTIVE_RECORD, (old, record) => directiveEvents(key, old, record, nodeName));
-      return plannedRebootEvents(key, before, after, nodeName);
+      return key === ROLLING_REBOOT
+        ? rollingEvents(before, after)
+        : drillEvents(key, before, after, nodeName);
     });
 }
 
@@ -161,7 +150,7 @@ function nodeEvents(
   old: NodeRecord | undefined,
   { standing, since, why }: NodeRecord,
   after: Ledger,
-  nodeName: (id: NodeId) => string,
+  nodeName: NodeName,
 ): readonly EventFields[] {
   const isRenewed = (): boolean =>
     old?.since !== since && lastFenceOf(after, id)?.record.repeats === old?.since;
@@ -184,7 +173,7 @@ function fenceEvents(
   old: FenceRecord | undefined,
   record: FenceRecord,
   after: Ledger,
-  nodeName: (id: NodeId) => string,
+  nodeName: NodeName,
 ): readonly EventFields[] {
   const node = nodeName(record.node);
   const isBack = old !== undefined && isOpen(old) && record.state === 'called-off';
@@ -195,14 +184,8 @@ function fenceEvents(
   }
   if (old !== undefined || !isOpen(record)) return [];
   const asked = record.asked ? ` (${record.drill ? 'drill ' : ''}requested by an operator)` : '';
-  return [
-    {
-      name: 'fence.started',
-      node,
-      failover: id,
-      message: `${nodeName(record.by)} is fencing ${node}${asked}`,
-    },
-  ];
+  const message = `${nodeName(record.by)} is fencing ${node}${asked}`;
+  return [{ name: 'fence.started', node, failover: id, message }];
 }
 
 function letInEvents(node: string, old: LetIn | undefined, { who, since }: LetIn): readonly EventFields[] {
@@ -233,7 +216,7 @@ function serviceEvents(
   entry: ServiceEntry,
   isFailure: boolean,
   takenOver: ReturnType<typeof takeoversIn>,
-  nodeName: (id: NodeId) => string,
+  nodeName: NodeName,
 ): readonly EventFields[] {
   const events: EventFields[] = [];
   if (old !== undefined && old.frozen !== entry.frozen) {
@@ -275,7 +258,7 @@ function partsEvent(
   service: string,
   old: ServiceEntry | undefined,
   { state, owner, partial = [] }: ServiceEntry,
-  nodeName: (id: NodeId) => string,
+  nodeName: NodeName,
 ): EventFields | undefined {
   if (sameParts(old?.partial, partial)) return undefined;
   // When the whole service stops, its resources are not reported separately.
@@ -308,9 +291,9 @@ function takeoversIn(ledger: Ledger): (entry: ServiceEntry) => string | undefine
 
 function directiveEvents(
   key: string,
-  old: DirectiveRecord | null | undefined,
+  old: DirectiveRecord | undefined,
   directive: DirectiveRecord,
-  nodeName: (id: NodeId) => string,
+  nodeName: NodeName,
 ): readonly EventFields[] {
   const who = byWhom(directive);
   const id = restrictedNode(key);
@@ -318,34 +301,21 @@ function directiveEvents(
   if ((old?.on ?? false) === directive.on) return [];
   if (id !== 0) {
     const node = nodeName(id);
-    return directive.on
-      ? [
-          {
-            name: 'node.standby',
-            node,
-            message: `${node} was put in standby${who}; its services will move to other nodes`,
-          },
-        ]
-      : [{ name: 'node.online', node, message: `${node} was taken out of standby${who}` }];
+    const message = `${node} was put in standby${who}; its services will move to other nodes`;
+    if (directive.on) return [{ name: 'node.standby', node, message }];
+    return [{ name: 'node.online', node, message: `${node} was taken out of standby${who}` }];
   }
-  if (key === LOCK) {
+  if (key === LOCK)
     return directive.on
       ? [{ name: 'cluster.locked', message: `the cluster was locked${who}; no services are started` }]
       : [{ name: 'cluster.unlocked', message: `the cluster was unlocked${who}` }];
-  }
-  return directive.on
-    ? [
-        {
-          name: 'cluster.maintenance',
-          message: `maintenance mode was enabled${who}; all services are unmanaged`,
-        },
-      ]
-    : [{ name: 'cluster.maintenance-over', message: `maintenance mode was disabled${who}` }];
+  const message = `maintenance mode was ${directive.on ? `enabled${who}; all services are unmanaged` : `disabled${who}`}`;
+  return [{ name: directive.on ? 'cluster.maintenance' : 'cluster.maintenance-over', message }];
 }
 
 function rebootEvents(
   node: string,
-  old: DirectiveRecord | null | undefined,
+  old: DirectiveRecord | undefined,
   directive: DirectiveRecord,
 ): readonly EventFields[] {
   const before = old?.on === true ? old.reboot : undefined;
@@ -401,27 +371,15 @@ function configEvents(old: ConfigRecord | undefined, record: ConfigRecord): read
   return events;
 }
 
-/** The events for changes to the records of rolling reboots and drills. */
-function plannedRebootEvents(
-  key: string,
-  before: Ledger,
-  after: Ledger,
-  nodeName: (id: NodeId) => string,
-): readonly EventFields[] {
-  if (key === ROLLING_REBOOT) return rollingEvents(before, after);
+function drillEvents(key: string, before: Ledger, after: Ledger, nodeName: NodeName): readonly EventFields[] {
   const id = drilledNode(key);
   if (id === undefined) return [];
   const isWatchdog = key === drillKey(id, true);
   const drill = lastDrill(after, id, isWatchdog);
   if (drill === undefined || drill.at === lastDrill(before, id, isWatchdog)?.at) return [];
   const node = nodeName(id);
-  return [
-    {
-      name: drill.failed === null ? 'fence.drill-passed' : 'fence.drill-failed',
-      node,
-      message: drillText(node, drill, isWatchdog),
-    },
-  ];
+  const name = drill.failed === null ? 'fence.drill-passed' : 'fence.drill-failed';
+  return [{ name, node, message: drillText(node, drill, isWatchdog) }];
 }
 
 function rollingEvents(before: Ledger, after: Ledger): readonly EventFields[] {

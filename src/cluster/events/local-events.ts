@@ -3,6 +3,7 @@ import { durationText } from '#src/base/elapsed-time.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { LocalEvent } from '#src/resources/node/local-types.ts';
 
+const BEGUN = { start: 'starting', stop: 'stopping' } as const;
 const DONE = { start: 'started', stop: 'stopped' } as const;
 
 type PartState = Extract<LocalEvent, { type: 'part' }>['state'];
@@ -19,48 +20,30 @@ const PART: Readonly<Record<PartState, readonly [name: EventFields['name'], text
 
 export function localEvent(event: Exclude<LocalEvent, { type: 'migrating' }>, node: string): EventFields {
   const { service, resource, reason } = event;
-  const about = { node, service };
   const subject = resource === service ? service : `${resource} of ${service}`;
+  const report = (name: EventFields['name'], message: string): EventFields => {
+    const data = { resource, ...(event.type === 'resource' && { ms: event.ms }) };
+    return { node, service, name, message, data };
+  };
   switch (event.type) {
     case 'failed':
-      return {
-        ...about,
-        name: 'resource.failed',
-        message: `${subject} failed on ${node}: ${reason}`,
-        data: { resource },
-      };
-    case 'locked': {
-      const message = `${subject} is waiting for a disk lock on ${node}: ${reason}`;
-      return { ...about, name: 'resource.locked', message, data: { resource } };
-    }
+      return report('resource.failed', `${subject} failed on ${node}: ${reason}`);
+    case 'locked':
+      return report('resource.locked', `${subject} is waiting for a disk lock on ${node}: ${reason}`);
     case 'part': {
       const [name, phrase] = PART[event.state];
-      const why = reason === '' ? '' : `: ${reason}`;
-      const message = `${subject} ${phrase} on ${node}${why}`;
-      return { ...about, name, message, data: { resource } };
+      return report(name, `${subject} ${phrase} on ${node}${reason === '' ? '' : `: ${reason}`}`);
     }
-    case 'degraded': {
-      const phrase = reason === '' ? 'is healthy again' : `is degraded: ${reason}`;
-      return {
-        ...about,
-        name: reason === '' ? 'resource.well' : 'resource.degraded',
-        message: `${subject} on ${node} ${phrase}`,
-        data: { resource },
-      };
-    }
+    case 'degraded':
+      return reason === ''
+        ? report('resource.well', `${subject} on ${node} is healthy again`)
+        : report('resource.degraded', `${subject} on ${node} is degraded: ${reason}`);
     case 'resource': {
       const { op, phase, ms } = event;
-      const data = { resource, ms };
-      if (phase === 'begin') {
-        const message = `${op === 'start' ? 'starting' : 'stopping'} ${subject} on ${node}`;
-        return { ...about, name: op === 'start' ? 'resource.starting' : 'resource.stopping', message, data };
-      }
-      if (phase === 'done') {
-        const message = `${subject} ${DONE[op]} on ${node} in ${durationText(ms)}`;
-        return { ...about, name: `resource.${DONE[op]}`, message, data };
-      }
-      const message = `${subject} failed to ${op} on ${node}: ${reason}`;
-      return { ...about, name: `resource.${op}-failed`, message, data };
+      if (phase === 'begin') return report(`resource.${BEGUN[op]}`, `${BEGUN[op]} ${subject} on ${node}`);
+      if (phase === 'done')
+        return report(`resource.${DONE[op]}`, `${subject} ${DONE[op]} on ${node} in ${durationText(ms)}`);
+      return report(`resource.${op}-failed`, `${subject} failed to ${op} on ${node}: ${reason}`);
     }
   }
 }

@@ -9,6 +9,7 @@ import type { Files, Millis } from '#src/base/ports.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { PendingWaits } from '#src/cluster/base/pending-waits.ts';
 import { NO_VIEW } from '#src/cluster/base/result.ts';
 import { type FenceTestRecord, fenceTestKey } from '#src/cluster/ledger/last-fence-test.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -46,7 +47,7 @@ const MARGIN_MS: Millis = 60_000;
 
 export function createFenceTests(deps: FenceTestsDeps): FenceTests {
   const { clock } = deps.ports;
-  const running = new Set<Condition>();
+  const running = new PendingWaits();
 
   function longest(node: NodeConfig): Millis {
     return fenceDevices(node).reduce((sum, { device }) => sum + 2 * device.timeout + MARGIN_MS, 0);
@@ -96,22 +97,6 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
     await deps.membership().agreement.replicate(new Map([[fenceTestKey(node.id), value]]));
   }
 
-  async function tracked(
-    node: NodeConfig,
-    { who }: FenceTestCommand,
-    work: Promise<FenceTestResult>,
-  ): Promise<FenceTestResult> {
-    const since = clock.wall();
-    const until = since + deps.config().nodes.length * longest(node);
-    const wait = condition('fence.testing', { node: node.name, who: who ?? '', since, until });
-    running.add(wait);
-    try {
-      return await work;
-    } finally {
-      running.delete(wait);
-    }
-  }
-
   return {
     async run(command) {
       const node = deps.config().nodes.find(({ name }) => name === command.node);
@@ -122,17 +107,13 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
         return refusal('INVAL', `${node.name} has ${why}`);
       }
       const { agreement } = deps.membership();
-      const view = agreement.activeView;
-      if (view === undefined) return refusal('QUORUM', NO_VIEW);
-      if (!agreement.isCoordinator) {
-        const forwarded = deps.rpc().forward('fence-test', command);
-        return tracked(
-          node,
-          command,
-          forwarded.then((result) => ({ paths: [], ...result })),
-        );
-      }
-      const result = await tracked(node, command, testHere(node));
+      if (agreement.activeView === undefined) return refusal('QUORUM', NO_VIEW);
+      const since = clock.wall();
+      const until = since + deps.config().nodes.length * longest(node);
+      const wait = condition('fence.testing', { node: node.name, who: command.who ?? '', since, until });
+      if (!agreement.isCoordinator)
+        return { paths: [], ...(await running.track(wait, deps.rpc().forward('fence-test', command))) };
+      const result = await running.track(wait, testHere(node));
       const name = result.code === 'SUCCESS' ? 'fence.test-passed' : 'fence.test-failed';
       deps.emit({ name, node: node.name, message: `test: ${result.message}`, data: { paths: result.paths } });
       if (result.code === 'SUCCESS') await record(node, result);
@@ -146,7 +127,7 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
       },
     },
     identities,
-    waits: () => [...running],
+    waits: running.waits,
   };
 }
 

@@ -20,7 +20,22 @@ import {
   standbyKey,
 } from './directive-records.ts';
 
-export type Directives = ReturnType<typeof createDirectives>;
+export interface Directives {
+  lock(): DirectiveRecord | undefined;
+  maintenance(): DirectiveRecord | undefined;
+  /** The node's standby, whether set by an operator or for a reboot. */
+  standby(node: NodeId): DirectiveRecord | undefined;
+  /** The last directive to reboot the node. Undefined as soon as it is being lifted. */
+  reboot(node: NodeId): DirectiveRecord | undefined;
+  /** The reason that placement gives for skipping the node. Undefined if it is not in standby. */
+  standbyText(node: NodeId): string | undefined;
+  /** The directive that blocks starts, as text, if any. `inPlace` means a restart, which a lock allows. */
+  startsBlocked(inPlace?: boolean): string | undefined;
+  /** Records an operator's directive. `already` is true if an equivalent directive was active. */
+  issue(key: string, record: DirectiveRecord): WriteResult;
+  /** Records a change by the coordinator itself, including a lifting. Writes nothing if there is no change. */
+  update(key: string, record: DirectiveRecord): WriteResult;
+}
 
 interface WriteResult {
   readonly already: boolean;
@@ -36,7 +51,7 @@ export interface DirectivesDeps {
   readonly changed: () => void;
 }
 
-export function createDirectives({ ledger, submit, changed }: DirectivesDeps) {
+export function createDirectives({ ledger, submit, changed }: DirectivesDeps): Directives {
   const current = new Map<string, DirectiveRecord | undefined>();
   /** The last directive for each key, so that the completion of an earlier write does not undo it. */
   const last = new Map<string, DirectiveRecord>();
@@ -82,32 +97,23 @@ export function createDirectives({ ledger, submit, changed }: DirectivesDeps) {
   }
 
   return {
-    lock: (): DirectiveRecord | undefined => get(LOCK),
-    maintenance: (): DirectiveRecord | undefined => get(MAINTENANCE),
-    /** The node's standby, whether set by an operator or for a reboot. */
+    lock: () => get(LOCK),
+    maintenance: () => get(MAINTENANCE),
     standby,
-    /** The last directive to reboot the node. Undefined as soon as it is being lifted. */
-    reboot: (node: NodeId): DirectiveRecord | undefined => wanted(rebootKey(node)),
-    /** The reason that placement gives for skipping the node. Undefined if it is not in standby. */
-    standbyText(node: NodeId): string | undefined {
+    reboot: (node) => wanted(rebootKey(node)),
+    standbyText(node) {
       const record = standby(node);
       if (record === undefined) return undefined;
       const until = get(standbyKey(node)) === undefined ? ' until it has rebooted' : '';
       return `in standby${until}${byWhom(record)}`;
     },
-    /** The directive that blocks starts, as text, if any. `inPlace` means a restart, which a lock allows. */
-    startsBlocked(inPlace = false): string | undefined {
+    startsBlocked(inPlace = false) {
       const maintenance = get(MAINTENANCE);
       if (maintenance !== undefined) return maintenanceText(maintenance);
       const lock = inPlace ? undefined : get(LOCK);
       return lock === undefined ? undefined : lockText(lock);
     },
-    /** Records an operator's directive. `already` is true if an equivalent directive was active. */
-    issue: (key: string, record: DirectiveRecord): WriteResult => write(key, record, 'on'),
-    /**
-     * Records a change that the coordinator itself makes to a directive, including lifting it. Writes nothing if there is
-     * no change.
-     */
+    issue: (key, record) => write(key, record, 'on'),
     update: write,
   };
 }

@@ -19,7 +19,7 @@ import { commandLine } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { type Answering, createLockspaceNotes, type LockspaceNotes, NO_NOTES } from './notes.ts';
+import { type Answering, type LockspaceNotes, NO_NOTES, readNotes, writeNotes } from './notes.ts';
 
 export interface LockspaceKeeperDeps
   extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'self' | 'boot' | 'epoch'> {
@@ -59,7 +59,7 @@ const FOREIGN_MS: Millis = 60_000;
 
 export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeeper {
   const { lockManager, clock, log } = deps;
-  const file = createLockspaceNotes(deps.files, `${deps.runDirectory}/lockspaces.json`, deps.boot);
+  const path = `${deps.runDirectory}/lockspaces.json`;
   /** The last event of each lockspace. */
   const events = new Map<string, LockspaceEvent>();
   /** Lockspaces from which GFS2 has withdrawn, and which the notes (notes.ts) do not list as withdrawn yet. */
@@ -91,7 +91,7 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
   async function note(change: Partial<LockspaceNotes>): Promise<void> {
     const next = { ...notes, withdrawn: withdrawn(), ...change };
     const added = [...unnoted];
-    await file.write(next);
+    await writeNotes(deps.files, path, { ...next, boot: deps.boot });
     notes = next;
     for (const name of added) unnoted.delete(name);
   }
@@ -127,7 +127,7 @@ export function createLockspaceKeeper(deps: LockspaceKeeperDeps): LockspaceKeepe
   }
 
   async function begin(): Promise<void> {
-    const known = await file.read();
+    const known = await readNotes(deps.files, path, deps.boot);
     hasNoNotes = known === undefined;
     const [peers, lockspaces] = [await lockManager.peers(), await lockManager.lockspaces()];
     const isUsed = peers.length > 0 || [...lockspaces.values()].some((members) => members.length > 0);

@@ -39,25 +39,18 @@ export interface StartNote {
   readonly stopped: boolean;
 }
 
-export interface LockspaceNoteFile {
-  /** Undefined when there are none. Rejects with HostError. */
-  read(): Promise<LockspaceNotes | undefined>;
-  write(notes: LockspaceNotes): Promise<void>;
-}
-
 export const NO_NOTES: LockspaceNotes = { peers: {}, started: {}, settled: {}, withdrawn: [] };
 
-export function createLockspaceNotes(
-  files: Pick<Files, 'read' | 'writeDurably'>,
+/** Undefined if there are none for this boot. Rejects with HostError. */
+export async function readNotes(
+  files: Files,
   path: string,
   boot: string,
-): LockspaceNoteFile {
-  return {
-    async read() {
-      const stored = parseJson<StoredNotes | null>((await readText(files, path)) ?? '');
-      return stored?.boot === boot ? { ...NO_NOTES, ...stored } : undefined;
-    },
-    write: (notes) =>
-      files.writeDurably(path, new TextEncoder().encode(JSON.stringify({ ...notes, boot })), 0o600),
-  };
+): Promise<LockspaceNotes | undefined> {
+  const stored = parseJson<StoredNotes | null>((await readText(files, path)) ?? '');
+  return stored?.boot === boot ? { ...NO_NOTES, ...stored } : undefined;
+}
+
+export function writeNotes(files: Files, path: string, notes: StoredNotes): Promise<void> {
+  return files.writeDurably(path, new TextEncoder().encode(JSON.stringify(notes)), 0o600);
 }

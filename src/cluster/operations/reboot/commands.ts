@@ -3,7 +3,6 @@
  * on, only the directive in the ledger matters: any coordinator executes it (coordinator.ts), and the target
  * node follows it (executor.ts).
  */
-import type { ClusterControl } from '#src/api/operations.ts';
 import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { RebootStep } from '#src/cluster/base/call-schemas.ts';
@@ -19,7 +18,7 @@ import {
   type RebootExecutor,
   type RebootExecutorDeps,
 } from '#src/cluster/operations/reboot/executor.ts';
-import { createResetExecutor } from '#src/cluster/operations/reset/executor.ts';
+import { createResetExecutor, type ResetExecutorDeps } from '#src/cluster/operations/reset/executor.ts';
 import { resetObjection } from '#src/cluster/operations/reset/limits.ts';
 import { createResetRequest, type ResetRequest } from '#src/cluster/operations/reset/request.ts';
 import { begun, notRebooted, viewChanged } from '#src/cluster/services/directive-messages.ts';
@@ -35,7 +34,7 @@ import type { OperationTracker } from '../tracker.ts';
 export interface RebootCommandsDeps
   extends Omit<RebootExecutorDeps, 'refuse'>,
     Pick<NodeContext, 'clock' | 'log' | 'nextChange'> {
-  readonly operators: () => Pick<ClusterControl, 'fence'> & { withdrawDrill(node: number): void };
+  readonly operators: ResetExecutorDeps['operators'];
   readonly coordinator: () => CoordinatorParts | undefined;
   readonly forward: ClusterRpc['forward'];
   readonly operations: Pick<OperationTracker, 'objection' | 'verify'>;
@@ -61,9 +60,7 @@ const STORE_TIMEOUT_MS: Millis = 60_000;
 export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   const { self, clock } = deps;
   const rebootExecutor = createRebootExecutor({ ...deps, refuse: refuseHere });
-  const fence: ClusterControl['fence'] = (command) => deps.operators().fence(command);
-  const withdrawDrill = (node: number): void => deps.operators().withdrawDrill(node);
-  const resetExecutor = createResetExecutor({ ...deps, refuse, fence, withdrawDrill });
+  const followResets = createResetExecutor({ ...deps, refuse });
   const resetRequest = createResetRequest({ ...deps, ask: askForReset });
 
   async function begin(
@@ -198,7 +195,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     needsReset: resetRequest.needed,
     follow() {
       rebootExecutor.follow();
-      resetExecutor.follow();
+      followResets();
       resetRequest.follow();
     },
     recalled: rebootExecutor.recalled,

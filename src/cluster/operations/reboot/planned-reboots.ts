@@ -102,6 +102,7 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
     context: RebootContext,
     nodes: readonly NodeConfig[],
   ): Promise<RebootContext> {
+    if (!deps.hasLibvirt || guestsOf(config()).size === 0) return context;
     const untested: string[] = [];
     const requests = nodes.map(async ({ id, name }) => {
       const reply = await deps.rpc().ask(id, 'check-migration', {});
@@ -117,18 +118,17 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
     };
   }
 
-  const hasGuests = (): boolean => deps.hasLibvirt && guestsOf(config()).size > 0;
-
-  function forNode(
-    name: string,
+  function forNode<Name extends 'reboot-plan' | 'drill'>(
+    name: Name,
+    command: ArgumentOf<Name>,
     work: (context: RebootContext, node: NodeConfig) => PlanResult | Promise<PlanResult>,
-  ): Work {
-    return async (context) => {
-      const node = config().nodes.find((one) => one.name === name);
+  ): Promise<PlanResult> {
+    return planned(name, command, async (context) => {
+      const node = config().nodes.find((one) => one.name === command.node);
       return node === undefined
-        ? noSuchNode(name)
-        : work(hasGuests() ? await withMigrationFaults(context, [node]) : context, node);
-    };
+        ? noSuchNode(command.node)
+        : work(await withMigrationFaults(context, [node]), node);
+    });
   }
 
   function isActive(): boolean {
@@ -157,24 +157,11 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
 
   return {
     plan: (command) =>
-      planned(
-        'reboot-plan',
-        command,
-        forNode(command.node, (context, node) => planReboot(context, node, command.stop === true)),
-      ),
-    drill: (command) =>
-      planned(
-        'drill',
-        command,
-        forNode(command.node, (context, node) => beginDrill(context, node, command)),
-      ),
+      forNode('reboot-plan', command, (context, node) => planReboot(context, node, command.stop === true)),
+    drill: (command) => forNode('drill', command, (context, node) => beginDrill(context, node, command)),
     all({ last = deps.self, ...command }: RollingRebootCommand & { readonly last?: NodeId }) {
       return planned('rolling-reboot', { ...command, last }, async (context) =>
-        beginRollingReboot(
-          hasGuests() ? await withMigrationFaults(context, config().nodes) : context,
-          command,
-          last,
-        ),
+        beginRollingReboot(await withMigrationFaults(context, config().nodes), command, last),
       );
     },
     cancel: () =>

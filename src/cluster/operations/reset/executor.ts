@@ -3,7 +3,7 @@
  * what its own kernel holds. The reset is triggered by the `reboot:ID` directive (directive-records.ts), but only in
  * the view that issued the instruction. A drill powers off its node in the same way.
  */
-import type { CommandResult, FenceCommand } from '#src/api/types/commands.ts';
+import type { ClusterControl } from '#src/api/operations.ts';
 import {
   directive,
   isPowerDrill,
@@ -21,19 +21,13 @@ export interface ResetExecutorDeps {
   readonly self: { readonly id: NodeId };
   readonly config: () => ClusterConfig;
   readonly membership: () => Pick<Membership, 'agreement' | 'stallCheck'>;
-  /** Runs the operator's fence command, with a reason supplied by the cluster. */
-  readonly fence: (command: FenceCommand) => Promise<CommandResult>;
-  readonly withdrawDrill: (node: NodeId) => void;
+  readonly operators: () => Pick<ClusterControl, 'fence'> & { withdrawDrill(node: NodeId): void };
   /** Reports to the coordinator why the node is not reset. Never rejects. */
   readonly refuse: (node: NodeConfig, target: Incarnation, why: string) => Promise<void>;
 }
 
-export interface ResetExecutor {
-  /** Must be called after each ledger change. */
-  follow(): void;
-}
-
-export function createResetExecutor(deps: ResetExecutorDeps): ResetExecutor {
+/** Returns a function that must be called after each ledger change. */
+export function createResetExecutor(deps: ResetExecutorDeps): () => void {
   const busy = new Set<NodeId>();
 
   /** The reset or drill that this member must execute now. */
@@ -56,21 +50,19 @@ export function createResetExecutor(deps: ResetExecutorDeps): ResetExecutor {
       now.reset === undefined
         ? ({ action: 'reboot', drill: true } as const)
         : ({ action: 'configured', why: now.reset } as const);
-    const { code, message } = await deps.fence({ node: node.name, ...how });
+    const { code, message } = await deps.operators().fence({ node: node.name, ...how });
     // Once the view has changed, the fence record determines the result of a drill.
     if (now.drill && due(node) === undefined) return;
     if (code === 'INVAL' || code === 'QUORUM') await deps.refuse(node, now.target, message);
   }
 
-  return {
-    follow() {
-      for (const node of deps.config().nodes) {
-        const record = directive(deps.membership().agreement.ledger, rebootKey(node.id));
-        if (!isRebootPending(record)) deps.withdrawDrill(node.id);
-        if (busy.has(node.id) || due(node) === undefined) continue;
-        busy.add(node.id);
-        void reset(node).finally(() => busy.delete(node.id));
-      }
-    },
+  return () => {
+    for (const node of deps.config().nodes) {
+      const record = directive(deps.membership().agreement.ledger, rebootKey(node.id));
+      if (!isRebootPending(record)) deps.operators().withdrawDrill(node.id);
+      if (busy.has(node.id) || due(node) === undefined) continue;
+      busy.add(node.id);
+      void reset(node).finally(() => busy.delete(node.id));
+    }
   };
 }
