@@ -1,11 +1,16 @@
 /** Wakes up code that waits for a change in the ledger. */
 import type { Clock, Millis } from '#src/base/ports.ts';
 
-export function createChanges(clock: Clock) {
+export interface Changes {
+  /** Resolves at the next `wake`, or after `longest` ms, because the awaited condition may also depend on time. */
+  next(longest: Millis): Promise<void>;
+  wake(): void;
+}
+
+export function createChanges(clock: Clock): Changes {
   const waiting = new Set<() => void>();
   return {
-    /** Resolves at the next `wake`, or after `longest` ms, because the awaited condition may also depend on time. */
-    next(longest: Millis): Promise<void> {
+    next(longest) {
       const { promise, resolve } = Promise.withResolvers<void>();
       const wakeUp = (): void => {
         cancel();
@@ -16,7 +21,7 @@ export function createChanges(clock: Clock) {
       waiting.add(wakeUp);
       return promise;
     },
-    wake(): void {
+    wake() {
       for (const wakeUp of [...waiting]) wakeUp();
     },
   };

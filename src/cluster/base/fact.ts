@@ -2,7 +2,7 @@
 import type { Schema } from '#src/api/types/schema.ts';
 import { sameJson } from '#src/base/json.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { recordKind } from '#src/wire/record-kind.ts';
+import { type RecordKind, recordKind } from '#src/wire/record-kind.ts';
 import { invalidPath } from './validation.ts';
 
 export interface Records {
@@ -24,9 +24,19 @@ interface FactRules<T> {
   readonly affectsPlacement?: true;
 }
 
-export type Fact<T> = ReturnType<typeof defineFact<T>>;
+export interface Fact<T> extends FactRules<T> {
+  readonly kind: RecordKind<T | undefined>;
+  normalize(value: T): T;
+  key(node: NodeId): string;
+  /** The node's last record, whichever boot published it. */
+  read(ledger: Records, node: NodeId): T | undefined;
+  /** The record, unless it is bound to another boot. */
+  ofBoot(ledger: Records, node: NodeId, boot: string | undefined): T | undefined;
+  /** `value` must be normalized. */
+  isStored(ledger: Records, node: NodeId, value: T): boolean;
+}
 
-export function defineFact<T>(rules: FactRules<T>) {
+export function defineFact<T>(rules: FactRules<T>): Fact<T> {
   const { normalize = (value: T): T => value, bootOf } = rules;
   const keys = new Map<NodeId, string>();
   const key = (node: NodeId): string => keys.getOrInsertComputed(node, () => `${rules.prefix}:${node}`);
@@ -35,16 +45,13 @@ export function defineFact<T>(rules: FactRules<T>) {
     if (path === undefined) return { value: normalize(stored as T) };
     return { value: rules.salvage?.(stored), invalid: path.slice(1) };
   });
-  /** The node's last record, whichever boot published it. */
   const read = (ledger: Records, node: NodeId): T | undefined => kind.read(ledger.get(key(node))?.value);
 
-  /** The record, unless it is bound to another boot. */
   function ofBoot(ledger: Records, node: NodeId, boot: string | undefined): T | undefined {
     const value = read(ledger, node);
     return value === undefined || bootOf === undefined || bootOf(value) === boot ? value : undefined;
   }
 
-  /** `value` must be normalized. */
   function isStored(ledger: Records, node: NodeId, value: T): boolean {
     if (kind.isInvalid(ledger.get(key(node))?.value)) return false;
     const stored = ofBoot(ledger, node, bootOf?.(value));

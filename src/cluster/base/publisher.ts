@@ -28,7 +28,12 @@ export interface Publication {
   stop(): void;
 }
 
-export type Publisher = ReturnType<typeof createPublisher>;
+export interface Publisher {
+  add<T>(fact: Fact<T>, source: () => T | undefined): Publication;
+  /** Must be called when the ledger or the view has changed, after the sources have seen that change. */
+  follow(): void;
+  stop(): void;
+}
 
 const RETRY_MS: Millis = 1_000;
 /** Each accepted report is a write on all members, so one that is never stored as it was sent is repeated rarely. */
@@ -36,7 +41,7 @@ const QUICK_REPEATS = 5;
 const SLOW_RETRY_MS: Millis = 60_000;
 const FLUSH_MS: Millis = 2_000;
 
-export function createPublisher(deps: PublisherDeps) {
+export function createPublisher(deps: PublisherDeps): Publisher {
   const { self, clock } = deps;
   const all = new Set<Publication>();
   /** The publications that had nothing to send at their last update. */
@@ -105,8 +110,7 @@ export function createPublisher(deps: PublisherDeps) {
 
   return {
     add,
-    /** Must be called when the ledger or the view has changed, after the sources have seen that change. */
-    follow(): void {
+    follow() {
       const now = { epoch: deps.epoch(), ledger: deps.ledger() };
       const isAffected =
         last === undefined ||
@@ -115,7 +119,7 @@ export function createPublisher(deps: PublisherDeps) {
       last = now;
       for (const one of all) if (isAffected || !settled.has(one)) one.update();
     },
-    stop(): void {
+    stop() {
       for (const one of all) one.stop();
     },
   };

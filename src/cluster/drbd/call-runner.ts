@@ -36,7 +36,10 @@ const NEGOTIATING: ReadonlySet<DrbdDecision['kind']> = new Set([
 const RESUME_TRIES = 5;
 const RESUME_PAUSE_MS: Millis = 3_000;
 
-export function createCallRunner(deps: CallRunnerDeps) {
+export function createCallRunner(deps: CallRunnerDeps): {
+  watch(call: DrbdCall): Promise<void>;
+  freeze(call: DrbdCall, event: 'refuse' | 'impatient'): void;
+} {
   const { calls, cancel, claiming, clock, copies, livePeer, membership, notes } = deps;
   const decide = createCallDecider(deps);
   // A BMC has too few sessions for a reading per resource.

@@ -24,7 +24,24 @@ interface DrbdClaimingDeps extends DrbdContext {
   readonly began: (target: NodeConfig, why?: string) => void;
 }
 
-export type DrbdClaiming = ReturnType<typeof createDrbdClaiming>;
+export interface DrbdClaiming {
+  /**
+   * Requests that the target be fenced, and returns the outcome so far. Must be repeated while I/O is suspended. For
+   * `ready`, see DrbdClaim.
+   */
+  claim(target: NodeConfig, ready: boolean): string;
+  /** Withdraws this node's claim, because no I/O is waiting for it any longer. */
+  withdraw(target: NodeId): void;
+  /** False for a while after this node's own fence has been refused or has failed. */
+  mayYield(): boolean;
+  /** Requests that this node be fenced, and returns the outcome so far. Must be repeated while I/O is suspended. */
+  yield(cause?: 'hung-disk'): string;
+  /** Fences a member at its own request. */
+  yielded(request: { readonly node: NodeId; readonly cause?: string | undefined }): CommandResult;
+  /** Requests that a fenced node be fenced again. Must be repeated until that fence has begun. */
+  renew(node: NodeConfig): void;
+  heard(claim: DrbdClaim): CommandResult;
+}
 
 const REPEAT_MS: Millis = 1_000;
 const LOST = 'DRBD lost its connection to the node, and I/O is suspended until the node is off';
@@ -40,7 +57,7 @@ interface Sent {
   words: string;
 }
 
-export function createDrbdClaiming(deps: DrbdClaimingDeps) {
+export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
   const self = deps.self.id;
   /** The claims of one view. They are all resent to the coordinator of the next view. */
   let claims: { readonly epoch: Epoch; readonly of: DrbdClaims } | undefined;
@@ -177,26 +194,17 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps) {
   }
 
   return {
-    /**
-     * Requests that the target be fenced, and returns the outcome so far. Must be repeated while I/O is suspended. For
-     * `ready`, see DrbdClaim.
-     */
-    claim: (target: NodeConfig, ready: boolean): string =>
-      repeat(target.id, ready, () => send(target, ready)),
-    /** Withdraws this node's claim, because no I/O is waiting for it any longer. */
-    withdraw(target: NodeId): void {
+    claim: (target, ready) => repeat(target.id, ready, () => send(target, ready)),
+    withdraw(target) {
       if (sent.get(target)?.ready !== true) return;
       sent.delete(target);
       spare(target, [LOST]);
       const claim: DrbdClaim = { asker: self, target, ready: false, isWithdrawn: true };
       if (!deps.membership().agreement.isCoordinator) void deps.forward('drbd-claim', claim);
     },
-    /** False for a while after this node's own fence has been refused or has failed. */
-    mayYield: (): boolean => recentFailure(self) === undefined,
-    /** Requests that this node be fenced, and returns the outcome so far. Must be repeated while I/O is suspended. */
-    yield: (cause?: 'hung-disk'): string => repeat(self, true, () => sendYield(cause)),
-    /** Fences a member at its own request. */
-    yielded(request: { readonly node: NodeId; readonly cause?: string | undefined }): CommandResult {
+    mayYield: () => recentFailure(self) === undefined,
+    yield: (cause) => repeat(self, true, () => sendYield(cause)),
+    yielded(request) {
       const target = deps.config().nodes.find(({ id }) => id === request.node);
       if (target === undefined) return result('NODE', 'the node is not in cluster.xml');
       const failure = hasYielded() ? 'the peer has also requested its own fence' : recentFailure(target.id);
@@ -204,8 +212,7 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps) {
       fence(target, request.cause === 'hung-disk' ? HUNG : YIELDED);
       return result('SUCCESS', 'the fence was requested');
     },
-    /** Requests that a fenced node be fenced again. Must be repeated until that fence has begun. */
-    renew({ id }: NodeConfig): void {
+    renew({ id }) {
       const { agreement } = deps.membership();
       const { since } = nodeRecord(committedLedger(agreement), id);
       const claim: DrbdClaim = { asker: self, target: id, ready: false, outdatedProof: since };

@@ -14,18 +14,25 @@ export type DrbdVerdict =
   /** There is also a claim against the asker, and the other claimant has priority. */
   | { readonly kind: 'yield' };
 
-export type DrbdClaims = ReturnType<typeof createDrbdClaims>;
+export interface DrbdClaims {
+  hear(claim: DrbdClaim): DrbdVerdict;
+  /** Withdraws the decision to fence a node that cannot be fenced. That node's own claims are then considered again. */
+  spare(target: NodeId): void;
+}
 
 /** How long a claim is valid. It is repeated every second until it is withdrawn. */
 const FRESH_MS: Millis = 5_000;
 
-export function createDrbdClaims(now: () => Millis, hasPriority: (one: NodeId, other: NodeId) => boolean) {
+export function createDrbdClaims(
+  now: () => Millis,
+  hasPriority: (one: NodeId, other: NodeId) => boolean,
+): DrbdClaims {
   const receivedAt = new Map<string, Millis>();
   const doomed = new Map<NodeId, NodeId>();
   const key = (asker: NodeId, target: NodeId): string => `${asker}>${target}`;
 
   return {
-    hear({ asker, target, ready }: DrbdClaim): DrbdVerdict {
+    hear({ asker, target, ready }) {
       receivedAt.set(key(asker, target), now());
       // A node that is about to be fenced must not cause another node to be fenced.
       if (doomed.has(asker)) return { kind: 'yield' };
@@ -37,7 +44,6 @@ export function createDrbdClaims(now: () => Millis, hasPriority: (one: NodeId, o
       doomed.set(target, doomed.get(target) ?? asker);
       return { kind: 'fence' };
     },
-    /** Withdraws the decision to fence a node that cannot be fenced. That node's own claims are then considered again. */
-    spare: (target: NodeId): void => void doomed.delete(target),
+    spare: (target) => void doomed.delete(target),
   };
 }

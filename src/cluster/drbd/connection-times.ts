@@ -5,10 +5,14 @@
 import type { Clock, Millis } from '#src/base/ports.ts';
 import type { ReplicaState } from '#src/config/agent.ts';
 
-export function createConnectionTimes(clock: Pick<Clock, 'now'>) {
+export function createConnectionTimes(clock: Pick<Clock, 'now'>): {
+  observe(resource: string, replica: ReplicaState | undefined): void;
+  /** Monotonic ms by connection name. Undefined if the resource was never seen with several peers. */
+  of(resource: string): ReadonlyMap<string, Millis> | undefined;
+} {
   const all = new Map<string, { readonly current: readonly string[]; readonly times: Map<string, Millis> }>();
   return {
-    observe(resource: string, replica: ReplicaState | undefined): void {
+    observe(resource, replica) {
       const before = all.get(resource);
       if (before === undefined && replica?.connectedTo === undefined) return;
       // A peer may have been removed, and the remaining connection is then not named.
@@ -18,7 +22,6 @@ export function createConnectionTimes(clock: Pick<Clock, 'now'>) {
       for (const name of current) if (before?.current.includes(name) !== true) times.set(name, clock.now());
       all.set(resource, { current, times });
     },
-    /** Monotonic ms by connection name. Undefined if the resource was never seen with several peers. */
-    of: (resource: string): ReadonlyMap<string, Millis> | undefined => all.get(resource)?.times,
+    of: (resource) => all.get(resource)?.times,
   };
 }

@@ -33,7 +33,45 @@ import {
   whyStale,
 } from './copy-rules.ts';
 
-export type CopyTracker = ReturnType<typeof createCopyTracker>;
+export interface CopyTracker {
+  follow(): void;
+  /** Why no service may start on this node's copy; undefined if one may. */
+  whyStale(resource: string): string | undefined;
+  /** Why this node's copy may lack writes although it is Primary; undefined if it may continue. */
+  whyOvertaken(resource: string): string | undefined;
+  /** Whether the member has survived a fence, and still lacks data of one of this node's copies. */
+  hasOvertaken(member: NodeId): boolean;
+  /**
+   * Records an operator's decision for this node's copy. Resolves with true once all members have stored it. `missingOn` is
+   * the peer without which a new resource was created.
+   */
+  choose(resource: string, who: string, missingOn?: string): Promise<boolean>;
+  /** Withdraws the last decision for the resource, because it could not be executed. */
+  withdraw(resource: string): void;
+  /**
+   * `resume-io` also lifts the suspension for a peer that is lost just before it runs. If any peer is still connected,
+   * this copy is therefore marked as diverged first. Returns false until all members have stored the mark.
+   */
+  prepareResume(drbd: DrbdResource): boolean;
+  /** Removes that mark if those peers are still connected. Call this once I/O has resumed. */
+  resumed(drbd: DrbdResource): void;
+  /**
+   * Marks these copies as diverged before they continue without a live peer. DRBD forgets that the peer's copy is Outdated
+   * as soon as the peer completes a handshake, even one that fails on this node. The mark stays until `endAlone`.
+   */
+  announceAlone(resources: readonly string[]): void;
+  /** Marks a Primary as diverged when it may continue without its only peer. A hung disk would prevent the next reading. */
+  continuesAlone(resource: string): void;
+  /** Forbids the use of this copy until DRBD has compared it. Resolves with true once this node has stored that. */
+  bar(resource: string): Promise<boolean>;
+  /** Whether all members have stored the mark of `announceAlone`. True for a resource that is not in cluster.xml, which needs none. */
+  isAnnounced(resource: string): boolean;
+  /** Call this when DRBD can no longer act on the answer. The mark then follows the state of the copy again. */
+  endAlone(resource: string): void;
+  copiesOf(resource: string): Copies;
+  /** Whether this copy may have data that its peers lack. */
+  isAhead(resource: string): boolean;
+}
 
 const STORE_MS: Millis = 20_000;
 /** The peer's request must not time out in the meantime. */
@@ -42,7 +80,7 @@ const BAR_MS: Millis = 4_000;
 const LOSS_DETECTION_MS: Millis = 30_000;
 
 /** For `isObsolete`, see StalledCopies. */
-export function createCopyTracker(deps: DrbdContext, isObsolete: (resource: string) => boolean) {
+export function createCopyTracker(deps: DrbdContext, isObsolete: (resource: string) => boolean): CopyTracker {
   const { self, boot, clock, known } = deps;
   const agreement = (): Membership['agreement'] => deps.membership().agreement;
   /**
@@ -147,32 +185,25 @@ export function createCopyTracker(deps: DrbdContext, isObsolete: (resource: stri
 
   return {
     follow,
-    /** Why no service may start on this node's copy; undefined if one may. */
-    whyStale(resource: string): string | undefined {
+    whyStale(resource) {
       if (!deps.isConfigured(resource)) return undefined;
       const unchecked = `the local copy of DRBD ${resource} is not attached or has not been checked yet`;
       return whyStale(copiesOf(resource)) ?? (unobserved.has(resource) ? unchecked : undefined);
     },
-    /** Why this node's copy may lack writes although it is Primary; undefined if it may continue. */
-    whyOvertaken(resource: string): string | undefined {
+    whyOvertaken(resource) {
       if (!deps.isConfigured(resource)) return undefined;
       if (isOverdue()) follow();
       const why = whyOvertaken(copiesOf(resource), isFencedSinceSync(resource, self.id, boot));
       const isUncompared = deps.overdueAt() !== undefined && records.get(resource)?.needsComparison === true;
       return why ?? (isUncompared ? 'the watchdog has failed to reset this node' : undefined);
     },
-    /** Whether the member has survived a fence, and still lacks data of one of this node's copies. */
-    hasOvertaken(member: NodeId): boolean {
+    hasOvertaken(member) {
       const { incarnation } = nodeRecord(agreement().ledger, member);
       return known().some(
         ({ name }) => isAhead(copiesOf(name)) && isFencedSinceSync(name, member, incarnation?.boot),
       );
     },
-    /**
-     * Records an operator's decision for this node's copy. Resolves with true once all members have stored it. `missingOn` is
-     * the peer without which a new resource was created.
-     */
-    async choose(resource: string, who: string, missingOn?: string): Promise<boolean> {
+    async choose(resource, who, missingOn) {
       const since = Math.round(clock.wall());
       beingForced.add(resource);
       beforeChoice.set(resource, records.get(resource));
@@ -184,19 +215,14 @@ export function createCopyTracker(deps: DrbdContext, isObsolete: (resource: stri
       published.update();
       return awaitLedger(() => stored(resource)?.diverged?.since === since, STORE_MS);
     },
-    /** Withdraws the last decision for the resource, because it could not be executed. */
-    withdraw(resource: string): void {
+    withdraw(resource) {
       beingForced.delete(resource);
       const before = beforeChoice.get(resource);
       if (before === undefined) records.delete(resource);
       else records.set(resource, before);
       follow();
     },
-    /**
-     * `resume-io` also lifts the suspension for a peer that is lost just before it runs. If any peer is still connected,
-     * this copy is therefore marked as diverged first. Returns false until all members have stored the mark.
-     */
-    prepareResume(drbd: DrbdResource): boolean {
+    prepareResume(drbd) {
       const [record, peers] = [records.get(drbd.name), connectedCopies(drbd)];
       if (record === undefined || peers.length === 0) return true;
       const mark = record.diverged ?? { since: Math.round(clock.wall()) };
@@ -206,8 +232,7 @@ export function createCopyTracker(deps: DrbdContext, isObsolete: (resource: stri
       published.update();
       return stored(drbd.name)?.diverged?.since === mark.since;
     },
-    /** Removes that mark if those peers are still connected. Call this once I/O has resumed. */
-    resumed(drbd: DrbdResource): void {
+    resumed(drbd) {
       const [record, precaution] = [records.get(drbd.name), precautions.get(drbd.name)];
       precautions.delete(drbd.name);
       if (precaution === undefined || record?.diverged !== precaution.mark) return;
@@ -216,26 +241,20 @@ export function createCopyTracker(deps: DrbdContext, isObsolete: (resource: stri
       records.set(drbd.name, { ...record, diverged: undefined });
       follow();
     },
-    /**
-     * Marks these copies as diverged before they continue without a live peer. DRBD forgets that the peer's copy is Outdated
-     * as soon as the peer completes a handshake, even one that fails on this node. The mark stays until `endAlone`.
-     */
-    announceAlone(resources: readonly string[]): void {
+    announceAlone(resources) {
       for (const resource of resources)
         if (!announced.has(resource))
           announced.set(resource, pendingMark(copiesOf(resource), Math.round(clock.wall())));
       follow();
     },
-    /** Marks a Primary as diverged when it may continue without its only peer. A hung disk would prevent the next reading. */
-    continuesAlone(resource: string): void {
+    continuesAlone(resource) {
       const record = records.get(resource);
       if (record === undefined || record.diverged !== undefined || lastStates.get(resource)?.peers !== 1)
         return;
       records.set(resource, { ...record, diverged: { since: Math.round(clock.wall()) } });
       published.update();
     },
-    /** Forbids the use of this copy until DRBD has compared it. Resolves with true once this node has stored that. */
-    async bar(resource: string): Promise<boolean> {
+    async bar(resource) {
       const record = records.get(resource);
       if (record === undefined) return false;
       records.set(resource, { ...record, needsComparison: true });
@@ -248,18 +267,15 @@ export function createCopyTracker(deps: DrbdContext, isObsolete: (resource: stri
         [records.get(resource), stored(resource)].every((one) => one?.needsComparison);
       return awaitLedger(() => isBarred() && isSettled(), BAR_MS);
     },
-    /** Whether all members have stored the mark of `announceAlone`. True for a resource that is not in cluster.xml, which needs none. */
-    isAnnounced(resource: string): boolean {
+    isAnnounced(resource) {
       if (!deps.isConfigured(resource)) return true;
       const mark = stored(resource)?.diverged;
       return mark?.isPending === true && mark.since === announced.get(resource)?.since;
     },
-    /** Call this when DRBD can no longer act on the answer. The mark then follows the state of the copy again. */
-    endAlone(resource: string): void {
+    endAlone(resource) {
       if (announced.delete(resource)) follow();
     },
     copiesOf,
-    /** Whether this copy may have data that its peers lack. */
-    isAhead: (resource: string): boolean => isAhead(copiesOf(resource)),
+    isAhead: (resource) => isAhead(copiesOf(resource)),
   };
 }

@@ -16,7 +16,11 @@ import type { DrbdContext } from './context.ts';
 import { isMissing, neverCopied, splitBrain } from './copy-rules.ts';
 import type { CopyTracker } from './copy-tracker.ts';
 
-export type CopyWarnings = ReturnType<typeof createCopyWarnings>;
+export interface CopyWarnings {
+  /** Call this when the ledger or the view has changed. */
+  follow(): void;
+  warnings(): readonly Condition[];
+}
 
 /** A copy connects and catches up within this time after a routine restart. */
 const SETTLE_MS: Millis = 15_000;
@@ -24,7 +28,7 @@ const SETTLE_MS: Millis = 15_000;
 export function createCopyWarnings(
   { self, config, ledger, membership, clock, known }: DrbdContext,
   tracker: CopyTracker,
-) {
+): CopyWarnings {
   const view = (): View | undefined => membership().agreement.activeView;
   let faults = new Map<string, { readonly at: Millis; readonly since: Millis }>();
 
@@ -95,12 +99,11 @@ export function createCopyWarnings(
   }
 
   return {
-    /** Call this when the ledger or the view has changed. */
-    follow(): void {
+    follow() {
       const first = { at: clock.now(), since: Math.round(clock.wall()) };
       faults = new Map(find().map(({ key }) => [key, faults.get(key) ?? first]));
     },
-    warnings(): readonly Condition[] {
+    warnings() {
       const explained = causes();
       const others = (faults.size === 0 ? [] : find()).flatMap((found) => {
         const { key, id, ...facts } = found;

@@ -7,13 +7,19 @@ import type { DrbdContext } from './context.ts';
 
 const FORMAT = 1;
 
-export function createInSync({ files, inSyncPath: file, known, clock, log }: DrbdContext) {
+export function createInSync({ files, inSyncPath: file, known, clock, log }: DrbdContext): {
+  load(): Promise<void>;
+  /** Records the resources that are in sync now. Never rejects. */
+  save(): Promise<void>;
+  /** Wall-clock ms, at most a minute early; undefined if the resource was never seen in sync. */
+  last(resource: string): Millis | undefined;
+} {
   const times = new Map<string, Millis>();
   const inSync = (): readonly string[] => known().flatMap(({ ready, name }) => (ready ? name : []));
   let isSaving = false;
 
   return {
-    async load(): Promise<void> {
+    async load() {
       try {
         const text = file === undefined ? undefined : await readText(files, file);
         const stored = JSON.parse(text ?? '{}') as { readonly inSync?: object };
@@ -23,8 +29,7 @@ export function createInSync({ files, inSyncPath: file, known, clock, log }: Drb
         log.warn({ file, error: String(error) }, 'cannot read the last DRBD sync times');
       }
     },
-    /** Records the resources that are in sync now. Never rejects. */
-    async save(): Promise<void> {
+    async save() {
       if (file === undefined || isSaving || inSync().length === 0) return;
       for (const resource of inSync()) times.set(resource, clock.wall());
       const text = JSON.stringify({ format: FORMAT, inSync: Object.fromEntries(times) });
@@ -36,8 +41,6 @@ export function createInSync({ files, inSyncPath: file, known, clock, log }: Drb
         );
       isSaving = false;
     },
-    /** Wall-clock ms, at most a minute early; undefined if the resource was never seen in sync. */
-    last: (resource: string): Millis | undefined =>
-      inSync().includes(resource) ? clock.wall() : times.get(resource),
+    last: (resource) => (inSync().includes(resource) ? clock.wall() : times.get(resource)),
   };
 }

@@ -25,7 +25,12 @@ interface LivePeerDeps extends DrbdContext {
   readonly probeStateDisk: () => Promise<void>;
 }
 
-export type LivePeer = ReturnType<typeof createLivePeer>;
+export interface LivePeer {
+  /** The result of the negotiation so far. Undefined if the call cannot be settled by outdating. */
+  copyOf(call: DrbdCall, isPrimary: boolean): PeerCopy | undefined;
+  /** Continues the negotiation, and pokes the call when there is a result. Must be repeated until the call is settled. */
+  negotiate(call: DrbdCall, node: NodeConfig, isPrimary: boolean): void;
+}
 
 /**
  * The time from a loss to the first request. With `ping-int 2`, all resources have detected the loss by then, and a lost carrier
@@ -55,7 +60,7 @@ interface Negotiation {
   endedAt: Millis;
 }
 
-export function createLivePeer(deps: LivePeerDeps) {
+export function createLivePeer(deps: LivePeerDeps): LivePeer {
   const { clock, config, self } = deps;
   const negotiations = new Map<NodeId, Negotiation>();
 
@@ -145,8 +150,7 @@ export function createLivePeer(deps: LivePeerDeps) {
   }
 
   return {
-    /** The result of the negotiation so far. Undefined if the call cannot be settled by outdating. */
-    copyOf(call: DrbdCall, isPrimary: boolean): PeerCopy | undefined {
+    copyOf(call, isPrimary) {
       if (!applies(call, isPrimary)) return undefined;
       if (call.reply === undefined) return { state: 'pending', why: 'is being asked to outdate its copy' };
       const { state, why, since, isStalled } = call.reply;
@@ -158,8 +162,7 @@ export function createLivePeer(deps: LivePeerDeps) {
         why: state === 'outdated' ? `${why}, which is not in the ledger yet` : why,
       };
     },
-    /** Continues the negotiation, and pokes the call when there is a result. Must be repeated until the call is settled. */
-    negotiate(call: DrbdCall, { id }: NodeConfig, isPrimary: boolean): void {
+    negotiate(call, { id }, isPrimary) {
       if (!applies(call, isPrimary) || !needsReply(call)) return;
       const negotiation = negotiations.getOrInsertComputed(id, () => ({
         calls: new Map(),

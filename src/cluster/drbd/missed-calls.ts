@@ -22,12 +22,25 @@ interface MissedCallsDeps extends DrbdContext {
   readonly open: (note: DrbdNote) => void;
 }
 
-export type MissedCalls = ReturnType<typeof createMissedCalls>;
+export interface MissedCalls {
+  observe(resource: string, replica: ReplicaState | undefined): void;
+  /** How long the resource's I/O has been observed as suspended. */
+  suspendedFor(resource: string): Millis;
+  /** Call this when the handler has contacted the daemon. */
+  handlerRan(resource: string): void;
+  /**
+   * Call this if DRBD refused a promotion because a peer is not fenced. Returns the cause if the handler has not
+   * contacted the daemon since `began`.
+   */
+  promotionRefused(resource: string, began: Millis): string | undefined;
+  warnings(): readonly Condition[];
+  stop(): void;
+}
 
 /** The handler's time to contact the daemon. Its answer is preferable, because `resume-io` marks no peer as Outdated. */
 const HANDLER_START_MS: Millis = 5_000;
 
-export function createMissedCalls(deps: MissedCallsDeps) {
+export function createMissedCalls(deps: MissedCallsDeps): MissedCalls {
   const { clock, self } = deps;
   const suspended = new Map<string, { readonly since: Millis; cancel: Cancel }>();
   const ranAt = new Map<string, Millis>();
@@ -70,7 +83,7 @@ export function createMissedCalls(deps: MissedCallsDeps) {
   }
 
   return {
-    observe(resource: string, replica: ReplicaState | undefined): void {
+    observe(resource, replica) {
       if (replica?.frozen !== true) {
         suspended.get(resource)?.cancel();
         return void suspended.delete(resource);
@@ -87,28 +100,21 @@ export function createMissedCalls(deps: MissedCallsDeps) {
       suspended.set(resource, watch);
       schedule();
     },
-    /** How long the resource's I/O has been observed as suspended. */
-    suspendedFor: (resource: string): Millis =>
-      Math.max(0, clock.now() - (suspended.get(resource)?.since ?? Infinity)),
-    /** Call this when the handler has contacted the daemon. */
-    handlerRan(resource: string): void {
+    suspendedFor: (resource) => Math.max(0, clock.now() - (suspended.get(resource)?.since ?? Infinity)),
+    handlerRan(resource) {
       ranAt.set(resource, clock.now());
       failures.delete(resource);
     },
-    /**
-     * Call this if DRBD refused a promotion because a peer is not fenced. Returns the cause if the handler has not
-     * contacted the daemon since `began`.
-     */
-    promotionRefused(resource: string, began: Millis): string | undefined {
+    promotionRefused(resource, began) {
       if ((ranAt.get(resource) ?? -Infinity) >= began) return undefined;
       noteFailure(resource);
       return "DRBD's fence-peer handler did not contact picketd (see picket status)";
     },
-    warnings: (): readonly Condition[] =>
+    warnings: () =>
       [...failures].map(([resource, since]) =>
         condition('drbd.handler-failed', { node: self.name, resource, since }),
       ),
-    stop(): void {
+    stop() {
       for (const { cancel } of suspended.values()) cancel();
       suspended.clear();
     },

@@ -10,14 +10,29 @@ export interface DrbdNote extends DrbdPeerHints {
   readonly resource: string;
 }
 
-export type DrbdNotes = ReturnType<typeof createDrbdNotes>;
+export interface DrbdNotes {
+  /** Reads the calls with suspended I/O, including those recorded by handlers that found no daemon. Never rejects. */
+  read(): Promise<readonly DrbdNote[]>;
+  /** Records that DRBD was given this proof. `key` identifies the resource and the peer. */
+  markReported(key: string, proof: string): void;
+  reportedProof(key: string): string | undefined;
+  /** Like `reportedProof`, but only for reports by this daemon, which can detect whether the peer has reconnected since. */
+  reportedByThisDaemon(key: string): string | undefined;
+  /** Called when the peer has reconnected since the report. */
+  forgetHere(key: string): void;
+  /**
+   * Replaces the stored calls, but only after those of the previous daemon have been read. Never rejects, because a
+   * write failure must not block an answer.
+   */
+  write(frozen: readonly DrbdNote[]): Promise<void>;
+}
 
 /** A handler that finds no daemon records its call in `drbd-call-RESOURCE.json` in the run directory. */
 const CALL_FILE = /^drbd-call-.*\.json$/;
 
 const FORMAT = 1;
 
-export function createDrbdNotes(files: Files, directory: string, log: Log) {
+export function createDrbdNotes(files: Files, directory: string, log: Log): DrbdNotes {
   const path = `${directory}/drbd.json`;
   const reported = new Map<string, string>();
   const reportedHere = new Map<string, string>();
@@ -37,8 +52,7 @@ export function createDrbdNotes(files: Files, directory: string, log: Log) {
   }
 
   return {
-    /** Reads the calls with suspended I/O, including those recorded by handlers that found no daemon. Never rejects. */
-    async read(): Promise<readonly DrbdNote[]> {
+    async read() {
       const own = (await load(path)) as Readonly<Record<string, unknown>> | null | undefined;
       const format = own?.['format'] ?? FORMAT;
       if (format !== FORMAT)
@@ -57,21 +71,14 @@ export function createDrbdNotes(files: Files, directory: string, log: Log) {
       const noted = Array.isArray(own?.['frozen']) ? (own['frozen'] as unknown[]) : [];
       return [...noted, ...left].flatMap(asNote);
     },
-    /** Records that DRBD was given this proof. `key` identifies the resource and the peer. */
-    markReported(key: string, proof: string): void {
+    markReported(key, proof) {
       reported.set(key, proof);
       reportedHere.set(key, proof);
     },
-    reportedProof: (key: string): string | undefined => reported.get(key),
-    /** Like `reportedProof`, but only for reports by this daemon, which can detect whether the peer has reconnected since. */
-    reportedByThisDaemon: (key: string): string | undefined => reportedHere.get(key),
-    /** Called when the peer has reconnected since the report. */
-    forgetHere: (key: string): void => void reportedHere.delete(key),
-    /**
-     * Replaces the stored calls, but only after those of the previous daemon have been read. Never rejects, because a
-     * write failure must not block an answer.
-     */
-    write(frozen: readonly DrbdNote[]): Promise<void> {
+    reportedProof: (key) => reported.get(key),
+    reportedByThisDaemon: (key) => reportedHere.get(key),
+    forgetHere: (key) => void reportedHere.delete(key),
+    write(frozen) {
       if (!isRead) return writing;
       const text = JSON.stringify({ format: FORMAT, frozen, told: Object.fromEntries(reported) });
       if (text === last) return writing;

@@ -8,9 +8,24 @@ import { proofKey } from './facts.ts';
 import type { DrbdNote, DrbdNotes } from './notes.ts';
 import { findDrbdPeer } from './peer.ts';
 
-export type OpenCalls = ReturnType<typeof createOpenCalls>;
+export interface OpenCalls {
+  all(): readonly DrbdCall[];
+  /** The calls for the resource that are not over. */
+  of(resource: string): readonly DrbdCall[];
+  has(note: DrbdNote): boolean;
+  /** Returns the open call for the note, or a new one in that state. */
+  take(note: DrbdNote, state: 'held' | 'frozen'): DrbdCall;
+  remove(call: DrbdCall): void;
+  /** Call this when DRBD has lost the peer again. */
+  begin(call: DrbdCall): void;
+  discardFindings(call: DrbdCall, peer: NodeConfig): void;
+  peerOf(hints: DrbdPeerHints): NodeConfig | { readonly problem: string };
+  nameOf(call: DrbdCall): string;
+  emit(call: DrbdCall, name: EventFields['name'], text: string): void;
+  save(): Promise<void>;
+}
 
-export function createOpenCalls(deps: DrbdContext, notes: DrbdNotes) {
+export function createOpenCalls(deps: DrbdContext, notes: DrbdNotes): OpenCalls {
   const { clock, config, membership } = deps;
   const calls = new Map<string, DrbdCall>();
 
@@ -34,24 +49,21 @@ export function createOpenCalls(deps: DrbdContext, notes: DrbdNotes) {
   }
 
   return {
-    all: (): readonly DrbdCall[] => [...calls.values()],
-    /** The calls for the resource that are not over. */
-    of: (resource: string): readonly DrbdCall[] =>
+    all: () => [...calls.values()],
+    of: (resource) =>
       [...calls.values()].filter(({ note, state }) => note.resource === resource && state !== 'over'),
-    has: (note: DrbdNote): boolean => calls.has(drbdCallKey(note)),
-    /** Returns the open call for the note, or a new one in that state. */
-    take(note: DrbdNote, state: 'held' | 'frozen'): DrbdCall {
+    has: (note) => calls.has(drbdCallKey(note)),
+    take(note, state) {
       const known = calls.get(drbdCallKey(note));
       if (known !== undefined && known.state !== 'over') return known;
       const call = newDrbdCall(note, clock, state);
       calls.set(drbdCallKey(note), call);
       return call;
     },
-    remove(call: DrbdCall): void {
+    remove(call) {
       if (calls.get(drbdCallKey(call.note)) === call) calls.delete(drbdCallKey(call.note));
     },
-    /** Call this when DRBD has lost the peer again. */
-    begin(call: DrbdCall): void {
+    begin(call) {
       const peer = peerOf(call.note);
       if ('problem' in peer) return;
       discardFindings(call, peer);
@@ -60,11 +72,11 @@ export function createOpenCalls(deps: DrbdContext, notes: DrbdNotes) {
     discardFindings,
     peerOf,
     nameOf,
-    emit(call: DrbdCall, name: EventFields['name'], text: string): void {
+    emit(call, name, text) {
       const data = { resource: call.note.resource, why: call.decision?.why ?? '' };
       deps.emit({ name, node: nameOf(call), message: `DRBD ${call.note.resource} ${text}`, data });
     },
-    async save(): Promise<void> {
+    async save() {
       // The next daemon detects the missed calls itself.
       const open = [...calls.values()].filter(({ state, isMissed }) => state !== 'over' && !isMissed);
       await notes.write(open.map(({ note }) => note));

@@ -4,7 +4,12 @@
  */
 import { type Files, HostError, type Log } from '#src/base/ports.ts';
 
-export type ProvenOff = ReturnType<typeof createProvenOff>;
+export interface ProvenOff {
+  /** Writes the peers that are currently confirmed off for the resource, if any. Never rejects. */
+  notify(resource: string): Promise<void>;
+  /** Removes the notice. Never rejects. */
+  over(resource: string): Promise<void>;
+}
 
 export interface ProvenOffDeps {
   readonly files: Files;
@@ -21,7 +26,7 @@ export interface ProvenOffDeps {
 const VALID_S = 10;
 const UPTIME = '/proc/uptime';
 
-export function createProvenOff({ files, runDirectory, names, log }: ProvenOffDeps) {
+export function createProvenOff({ files, runDirectory, names, log }: ProvenOffDeps): ProvenOff {
   const path = (resource: string): string => `${runDirectory}/drbd-off-${resource}`;
 
   async function attempt(work: Promise<void>): Promise<void> {
@@ -46,9 +51,7 @@ export function createProvenOff({ files, runDirectory, names, log }: ProvenOffDe
   }
 
   return {
-    /** Writes the peers that are currently confirmed off for the resource, if any. Never rejects. */
-    notify: (resource: string): Promise<void> => attempt(write(resource)),
-    /** Removes the notice. Never rejects. */
-    over: (resource: string): Promise<void> => attempt(files.remove(path(resource))),
+    notify: (resource) => attempt(write(resource)),
+    over: (resource) => attempt(files.remove(path(resource))),
   };
 }

@@ -33,7 +33,15 @@ const RESET_AFTER_MS: Millis = 120_000;
 /** The time for the peer to publish a stall of its own, which may have the same cause. */
 const PEER_REPORT_MS: Millis = 15_000;
 
-export function createStalledDisks(deps: DrbdContext, copies: CopyTracker, claiming: DrbdClaiming) {
+export function createStalledDisks(
+  deps: DrbdContext,
+  copies: CopyTracker,
+  claiming: DrbdClaiming,
+): {
+  sample(): Promise<void>;
+  stallOf(resource: string): Stall | undefined;
+  warnings(): readonly Condition[];
+} {
   const { self, drbd, files, known, cancel } = deps;
   let activities: Activities = new Map();
   let readStacks: ReturnType<typeof createStackReader> | undefined;
@@ -142,8 +150,8 @@ export function createStalledDisks(deps: DrbdContext, copies: CopyTracker, claim
 
   return {
     sample,
-    stallOf: (resource: string): Stall | undefined => stalls.get(resource),
-    warnings(): readonly Condition[] {
+    stallOf: (resource) => stalls.get(resource),
+    warnings() {
       const { hung, slow } = Object.groupBy([...stalls.values(), ...detached.values()], ({ fault }) => fault);
       const isDetached = detached.size > 0;
       return [

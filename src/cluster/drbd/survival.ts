@@ -22,7 +22,18 @@ import {
   type SurvivalFacts,
 } from './survival-rules.ts';
 
-export type SurvivalKeeper = ReturnType<typeof createSurvivalKeeper>;
+export interface SurvivalKeeper {
+  load(): Promise<void>;
+  /** Call this after a change of a copy, the ledger or the peer's silence. Must be repeated until it returns true. */
+  follow(): boolean;
+  /** The resources whose local copy has every acknowledged write, even if DRBD reports only Consistent. */
+  proven(): readonly string[];
+  /**
+   * Whether the peer may have continued alone without the witness. Undefined while a peer that had power may still join,
+   * or may be running services. Call this before a fence changes its power state.
+   */
+  mayBeOutlived(): Promise<boolean | undefined>;
+}
 
 const NAME = 'picket-survival';
 const FORMAT = 1;
@@ -31,7 +42,7 @@ export function silenceLimit({ heartbeat }: ClusterConfig): Millis {
   return (MISSED_KEEPALIVES + 1) * heartbeat.keepalive;
 }
 
-export function createSurvivalKeeper(deps: DrbdContext, tracker: CopyTracker) {
+export function createSurvivalKeeper(deps: DrbdContext, tracker: CopyTracker): SurvivalKeeper {
   const { self, boot, clock, config, membership, known, files, survivalPath: path } = deps;
   const role = (): SurvivalFacts['role'] => witnessRole(deps.ledger());
   const peerId = (): NodeId => partnerOf(config().nodes, self.id)?.id ?? self.id;
@@ -94,7 +105,7 @@ export function createSurvivalKeeper(deps: DrbdContext, tracker: CopyTracker) {
   }
 
   return {
-    async load(): Promise<void> {
+    async load() {
       // Without a readable record, an operator decides.
       const bytes = path === undefined ? undefined : await files.read(path).catch(() => undefined);
       const found = bytes && readStored(NAME, FORMAT, bytes);
@@ -102,8 +113,7 @@ export function createSurvivalKeeper(deps: DrbdContext, tracker: CopyTracker) {
       stored = record;
       isLoaded = true;
     },
-    /** Call this after a change of a copy, the ledger or the peer's silence. Must be repeated until it returns true. */
-    follow(): boolean {
+    follow() {
       if (!isLoaded) return true;
       update([]);
       const mayOutlive = known().length > 0 && peerId() !== self.id && peerState() !== 'present';
@@ -115,18 +125,13 @@ export function createSurvivalKeeper(deps: DrbdContext, tracker: CopyTracker) {
       if (isDiskless && !isQuerying) void checkDiskless();
       return false;
     },
-    /** The resources whose local copy has every acknowledged write, even if DRBD reports only Consistent. */
-    proven(): readonly string[] {
+    proven() {
       const view = membership().agreement.activeView;
       if (view === undefined || record === undefined) return [];
       const peer = deps.formerHolders(view.epoch).find(({ node }) => node === peerId());
       return provenCopies(record, { role: role(), boot }, peer?.epoch);
     },
-    /**
-     * Whether the peer may have continued alone without the witness. Undefined while a peer that had power may still join,
-     * or may be running services. Call this before a fence changes its power state.
-     */
-    async mayBeOutlived(): Promise<boolean | undefined> {
+    async mayBeOutlived() {
       const peer = partnerOf(config().nodes, self.id);
       if (peer === undefined || !mayBeWaived(role(), boot) || known().length === 0) return false;
       if (!hasOutlivedPeer(record, role())) return true;

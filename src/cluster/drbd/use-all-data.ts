@@ -42,7 +42,11 @@ const SETTLE_MS: Millis = 60_000;
 const POLL_MS: Millis = 250;
 const RISK = 'Otherwise both nodes could start the services';
 
-export function createUseAllData(deps: UseAllDataDeps) {
+export function createUseAllData(deps: UseAllDataDeps): {
+  decide(request: DrbdUseAllDataCommand): Promise<CommandResult>;
+  waits(): readonly Condition[];
+  history(resource: string): string;
+} {
   const { self, config, membership, copies, clock, ledger } = deps;
   const startedAt = clock.now();
 

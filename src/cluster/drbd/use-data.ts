@@ -32,7 +32,19 @@ interface UseDataDeps extends DrbdContext {
   readonly promotionRefused: MissedCalls['promotionRefused'];
 }
 
-export type UseData = ReturnType<typeof createUseData>;
+export interface UseData {
+  /** Whether this copy is being made UpToDate, because an operator has chosen it or it is proven to be current. */
+  isChosen(resource: string): boolean;
+  /** Has DRBD accept a copy that needs no decision (proven-copies.ts). Resolves with the reason if that failed. */
+  accept(resource: string): Promise<string | undefined>;
+  /** The peers that must be off before this copy can be chosen, or why it cannot be chosen at all. */
+  missingPeers(resource: string): Promise<string | readonly NodeConfig[]>;
+  /** Executes the decision on this node. With `dryRun`, only reports the objections and what is at stake. */
+  decide(
+    resources: readonly string[],
+    request: Pick<DrbdUseDataCommand, 'who' | 'dryRun'>,
+  ): Promise<CommandResult>;
+}
 
 /** The timeout of the promotion. It is longer than the time that DRBD waits for its handler. */
 const PROMOTION_MS: Millis = 90_000;
@@ -42,7 +54,7 @@ const TRY_AGAIN_MS: Millis = 300;
 /** DRBD's refusal codes after a failure of its handler, for a Consistent copy and for an UpToDate copy. */
 const PEER_NOT_FENCED: ReadonlySet<number> = new Set([-2, -7]);
 
-export function createUseData(deps: UseDataDeps) {
+export function createUseData(deps: UseDataDeps): UseData {
   const { self, config, drbd, copies, emit, clock } = deps;
   const chosen = new Set<string>();
 
@@ -174,23 +186,16 @@ export function createUseData(deps: UseDataDeps) {
   }
 
   return {
-    /** Whether this copy is being made UpToDate, because an operator has chosen it or it is proven to be current. */
-    isChosen: (resource: string): boolean => chosen.has(resource),
-    /** Has DRBD accept a copy that needs no decision (proven-copies.ts). Resolves with the reason if that failed. */
-    accept(resource: string): Promise<string | undefined> {
+    isChosen: (resource) => chosen.has(resource),
+    accept(resource) {
       chosen.add(resource);
       return makeUpToDate(resource, 'promote').finally(() => chosen.delete(resource));
     },
-    /** The peers that must be off before this copy can be chosen, or why it cannot be chosen at all. */
-    async missingPeers(resource: string): Promise<string | readonly NodeConfig[]> {
+    async missingPeers(resource) {
       const found = await usable(resource);
       return typeof found === 'string' ? found : disconnectedPeers(found);
     },
-    /** Executes the decision on this node. With `dryRun`, only reports the objections and what is at stake. */
-    async decide(
-      resources: readonly string[],
-      { who, dryRun }: Pick<DrbdUseDataCommand, 'who' | 'dryRun'>,
-    ): Promise<CommandResult> {
+    async decide(resources, { who, dryRun }) {
       const isOff = oncePerNode();
       const checked = await Promise.all(resources.map((resource) => check(resource, isOff)));
       const objection = checked.find((one) => typeof one === 'string');

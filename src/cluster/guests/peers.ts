@@ -29,7 +29,20 @@ export interface PeersDeps {
 type Digests = { readonly [part in Part]?: string | undefined };
 
 /** No method rejects. */
-export type Peers = ReturnType<typeof createPeers>;
+export interface Peers {
+  fetch(digest: string): Promise<string | undefined>;
+  /**
+   * Sends a guest's definition or other state to all members, and then records its digest in the ledger, provided that
+   * the recorded digest is still `replaces`. Resolves with true if the new digest was recorded.
+   */
+  publish(guest: string, part: Part, text: string, replaces: string): Promise<boolean>;
+  publishUsage(guest: string, usage: UsageRecord): Promise<boolean>;
+  /**
+   * Makes all members record their changes to a guest, and waits until this node's ledger has them. Resolves with the
+   * reason if a member has newer state that this node cannot get.
+   */
+  collect(guest: string): Promise<string | undefined>;
+}
 
 const TIMEOUT: Millis = 5_000;
 const POLL: Millis = 10;
@@ -38,7 +51,7 @@ export function digestsOf(ledger: Ledger, guest: string): Digests {
   return Object.fromEntries(PARTS.map((part) => [part, guestRecord(ledger, guest, part)?.digest]));
 }
 
-export function createPeers({ nodeName, members, epoch, ledger, rpc, clock }: PeersDeps) {
+export function createPeers({ nodeName, members, epoch, ledger, rpc, clock }: PeersDeps): Peers {
   async function until(isDone: () => boolean): Promise<boolean> {
     const end = clock.now() + TIMEOUT;
     while (!isDone() && clock.now() < end && epoch() !== undefined) await pause(clock, POLL);
@@ -51,18 +64,14 @@ export function createPeers({ nodeName, members, epoch, ledger, rpc, clock }: Pe
   }
 
   return {
-    async fetch(digest: string): Promise<string | undefined> {
+    async fetch(digest) {
       for (const member of members()) {
         const answer = await rpc().ask(member, 'guest-definition', { digest });
         if (!(answer instanceof Error) && answer.text !== undefined) return answer.text;
       }
       return undefined;
     },
-    /**
-     * Sends a guest's definition or other state to all members, and then records its digest in the ledger, provided that
-     * the recorded digest is still `replaces`. Resolves with true if the new digest was recorded.
-     */
-    async publish(guest: string, part: Part, text: string, replaces: string): Promise<boolean> {
+    async publish(guest, part, text, replaces) {
       // The content is sent before its digest is recorded. Otherwise a crash of this node could leave a record whose
       // content no other node has, which would prevent the failover.
       await Promise.all(members().map((member) => rpc().ask(member, 'guest-store', { part, text })));
@@ -71,16 +80,12 @@ export function createPeers({ nodeName, members, epoch, ledger, rpc, clock }: Pe
       if (await report(guestKey(guest, part), fact)) await until(() => recorded() !== replaces);
       return recorded() === fact.digest;
     },
-    async publishUsage(guest: string, usage: UsageRecord): Promise<boolean> {
+    async publishUsage(guest, usage) {
       const isRecorded = (): boolean =>
         JSON.stringify(usageRecord(ledger(), guest)) === JSON.stringify(usage);
       return (await report(guestKey(guest, 'usage'), usage)) && until(isRecorded);
     },
-    /**
-     * Makes all members record their changes to a guest, and waits until this node's ledger has them. Resolves with the
-     * reason if a member has newer state that this node cannot get.
-     */
-    async collect(guest: string): Promise<string | undefined> {
+    async collect(guest) {
       const before = digestsOf(ledger(), guest);
       const replies = await Promise.all(
         members().map((member) => rpc().ask(member, 'guest-sync', { guest })),

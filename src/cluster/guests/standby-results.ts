@@ -21,13 +21,24 @@ export interface StandbyResultsDeps extends Pick<NodeContext, 'clock' | 'config'
   readonly sweep: (mayRetry: () => boolean) => Promise<void>;
 }
 
-export type StandbyResults = ReturnType<typeof createStandbyResults>;
+export interface StandbyResults {
+  /** Replaces all results. Throws if the report is invalid. */
+  accept(given: StandbyReport): void;
+  /** Must be called when the checks have stopped. It also removes their stand-in. */
+  withdraw(): void;
+  /** A new trial must wait for this, because the removal would destroy its stand-in too. */
+  swept(): Promise<void>;
+  start(): void;
+  /** Must be called when the configuration has changed. */
+  follow(): void;
+  stop(): void;
+}
 
 /** After its first minute, a daemon without a record is assumed to be ready. */
 const FIRST_REPORT: Millis = 45_000;
 const STOPPED = [unchecked('the checks of the guests are not running')];
 
-export function createStandbyResults(deps: StandbyResultsDeps) {
+export function createStandbyResults(deps: StandbyResultsDeps): StandbyResults {
   const { self, config, ledger } = deps;
   let state: 'off' | 'waiting' | 'running' | 'withdrawn' = 'off';
   let record: TrialsRecord | undefined;
@@ -67,34 +78,30 @@ export function createStandbyResults(deps: StandbyResultsDeps) {
   }
 
   return {
-    /** Replaces all results. Throws if the report is invalid. */
-    accept(given: StandbyReport): void {
+    accept(given) {
       // A malformed value must fail the part now, instead of the core when it uses the value.
       const report: unknown = JSON.parse(JSON.stringify(given));
       if (!conforms(StandbyReport, report)) throw new Error('the results of the standby checks are invalid');
       if (state !== 'off') publish('running', report);
     },
-    /** Must be called when the checks have stopped. It also removes their stand-in. */
-    withdraw(): void {
+    withdraw() {
       if (state === 'off') return;
       publishUnknown();
       sweep();
     },
-    /** A new trial must wait for this, because the removal would destroy its stand-in too. */
-    swept: (): Promise<void> => sweeping,
-    start(): void {
+    swept: () => sweeping,
+    start() {
       state = 'waiting';
       timer = deps.clock.after(FIRST_REPORT, publishUnknown);
       sweep();
     },
-    /** Must be called when the configuration has changed. */
-    follow(): void {
+    follow() {
       if (publishedFor === config()) return;
       publishedFor = config();
       if (state === 'withdrawn') publishUnknown();
       else published.update();
     },
-    stop(): void {
+    stop() {
       state = 'off';
       timer();
     },

@@ -10,6 +10,7 @@ import {
   healthFinding,
   healthRecord,
   healthySince,
+  type NetworkState,
   UNFENCE_CHECK,
 } from '#src/cluster/ledger/health-records.ts';
 import { networksOf } from '#src/cluster/ledger/network-records.ts';
@@ -20,7 +21,17 @@ import { SPANNING_TREE_MS } from '#src/fencing/isolation.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
 import type { MemberFacts } from './member-facts.ts';
 
-export type ClusterHealth = ReturnType<typeof createClusterHealth>;
+export interface ClusterHealth {
+  finding(node: NodeId, check: string): HealthFinding | undefined;
+  since(node: NodeId, service: ServiceConfig): Millis;
+  networks(node: NodeId, service: ServiceConfig): readonly NetworkState[];
+  /** Why the node cannot read the service's disks. Undefined if no fault is known. */
+  storageFault(node: NodeId, service: ServiceConfig): string | undefined;
+  /** The reason why the node accepts no services, if it has not reported successful unfencing yet. */
+  unfencing(node: NodeId): string | undefined;
+  /** Whether the node is making its first unfence attempt, which is bounded by its devices' timeouts. */
+  unfencesNow(node: NodeId): boolean;
+}
 
 /** Time for all nodes to check an address, measured from the first report of a failure. */
 const ALL_CHECKED_MS: Millis = 5_000;
@@ -34,7 +45,7 @@ const NOT_UNFENCED = 'its unfencing has not finished';
 export function createClusterHealth(
   deps: Pick<NodeContext, 'clock' | 'config'> & { readonly view: View },
   { ledger, bootOf, onChange, reevaluateAfter }: MemberFacts,
-) {
+): ClusterHealth {
   const { view, clock } = deps;
   /** When each check was first reported as failing, by check and node, monotonic ms. */
   const failingSince = new Map<string, Millis>();
@@ -96,26 +107,22 @@ export function createClusterHealth(
   });
 
   return {
-    finding(node: NodeId, check: string): HealthFinding | undefined {
+    finding(node, check) {
       const finding = healthFinding(recordOf(node), bootOf(node), check);
       const since = failingSince.get(`${check}@${node}`);
       const isFresh = since !== undefined && clock.now() - since < settleTime(check);
       const mayRecover = clock.now() < (recoversBy.get(`${check}@${node}`) ?? -Infinity);
       return finding && { ...finding, ...(isFresh && { known: false }), ...(mayRecover && { mayRecover }) };
     },
-    since: (node: NodeId, service: ServiceConfig) =>
+    since: (node, service) =>
       healthySince(recordOf(node), withInherited(deps.config().services, service).needs),
-    networks: (node: NodeId, { id }: ServiceConfig) => networksOf(recordOf(node), bootOf(node), id),
-    /** Why the node cannot read the service's disks. Undefined if no fault is known. */
-    storageFault: (node: NodeId, { id }: ServiceConfig) =>
-      storageFaultOf(recordOf(node), bootOf(node), id)?.why,
-    /** The reason why the node accepts no services, if it has not reported successful unfencing yet. */
-    unfencing(node: NodeId): string | undefined {
+    networks: (node, { id }) => networksOf(recordOf(node), bootOf(node), id),
+    storageFault: (node, { id }) => storageFaultOf(recordOf(node), bootOf(node), id)?.why,
+    unfencing(node) {
       const state = unfenceState(node);
       if (state === undefined || state.ok) return undefined;
       return state.why === '' ? NOT_UNFENCED : `${NOT_UNFENCED}: ${state.why}`;
     },
-    /** Whether the node is making its first unfence attempt, which is bounded by its devices' timeouts. */
-    unfencesNow: (node: NodeId) => unfenceState(node)?.why === '' && unfenceState(node)?.ok === false,
+    unfencesNow: (node) => unfenceState(node)?.why === '' && unfenceState(node)?.ok === false,
   };
 }

@@ -10,7 +10,11 @@ const FIRST_REPORT_MS: Millis = 5_000;
 export function createClusterMemory(
   { view, clock }: { readonly view: View; readonly clock: Clock },
   facts: MemberFacts,
-) {
+): {
+  of(node: NodeId): NodeMemory | undefined;
+  /** Whether a member has yet to report the size of a new guest, and the time limit for that report has not passed. */
+  isAwaited(service: string): boolean;
+} {
   const completed = new Map<NodeId, NodeMemory | undefined>();
   const awaitedUntil = new Map<string, Millis>();
   const records = () => view.members.map(({ id }) => memoryOf(facts.ledger, id));
@@ -29,13 +33,12 @@ export function createClusterMemory(
   }
 
   return {
-    of: (node: NodeId): NodeMemory | undefined =>
+    of: (node) =>
       completed.getOrInsertComputed(node, () => {
         const own = records()[view.members.findIndex(({ id }) => id === node)];
         return own && complete(own);
       }),
-    /** Whether a member has yet to report the size of a new guest, and the time limit for that report has not passed. */
-    isAwaited(service: string): boolean {
+    isAwaited(service) {
       if (records().every((record) => record?.needs[service] !== undefined)) return false;
       if (!awaitedUntil.has(service)) facts.reevaluateAfter(FIRST_REPORT_MS);
       return clock.now() < awaitedUntil.getOrInsert(service, clock.now() + FIRST_REPORT_MS);

@@ -15,7 +15,17 @@ import { startOrder } from '#src/config/resources/order.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
 import type { MemberFacts } from './member-facts.ts';
 
-export type ClusterPrerequisites = ReturnType<typeof createClusterPrerequisites>;
+export interface ClusterPrerequisites {
+  isNeeded(service: ServiceConfig): boolean;
+  unready(node: NodeId, service: ServiceConfig): Unready;
+  /** The services whose copy on the node is on a hung disk. */
+  hungOn(node: NodeId): readonly string[];
+  /**
+   * Whether the node may soon report that it can start the service. That applies for a limited time if it has not reported
+   * since it booted, or if the service could start nowhere until just now.
+   */
+  isAwaited(node: NodeId, service: string): boolean;
+}
 
 /** A member reports within a heartbeat or two, once DRBD's tools have responded. */
 const FIRST_REPORT_MS: Millis = 10_000;
@@ -32,7 +42,7 @@ export function hasPrerequisites(service: ServiceConfig, agents: AgentRegistry):
 export function createClusterPrerequisites(
   deps: Pick<NodeContext, 'clock' | 'config'> & { readonly view: View; readonly agents: AgentRegistry },
   { ledger, bootOf, onChange, reevaluateAfter }: MemberFacts,
-) {
+): ClusterPrerequisites {
   const { view, clock } = deps;
   const began = clock.now();
   /** For the services that have just gained their first usable node, the end of the wait for the other nodes. */
@@ -57,18 +67,12 @@ export function createClusterPrerequisites(
 
   return {
     isNeeded,
-    unready: (node: NodeId, { id }: ServiceConfig): Unready =>
-      unreadyBy(prerequisiteRecordOf(ledger, node), bootOf(node), id),
-    /** The services whose copy on the node is on a hung disk. */
-    hungOn(node: NodeId): readonly string[] {
+    unready: (node, { id }) => unreadyBy(prerequisiteRecordOf(ledger, node), bootOf(node), id),
+    hungOn(node) {
       const services = PREREQUISITES.ofBoot(ledger, node, bootOf(node))?.services ?? {};
       return Object.keys(services).filter((id) => services[id]?.copy?.fault === 'hung');
     },
-    /**
-     * Whether the node may soon report that it can start the service. That applies for a limited time if it has not reported
-     * since it booted, or if the service could start nowhere until just now.
-     */
-    isAwaited: (node: NodeId, service: string): boolean =>
+    isAwaited: (node, service) =>
       (prerequisiteRecordOf(ledger, node)?.boot !== bootOf(node) && clock.now() - began < FIRST_REPORT_MS) ||
       (clock.now() < (settlesAt.get(service) ?? -Infinity) && !canStartNow(node, service)),
   };

@@ -40,9 +40,22 @@ const TOLERATED_TIMEOUTS = 1;
 const TIMED_OUT = unchecked('the checks of this host keep timing out', 'find the cause with picket doctor');
 const OFF = unchecked('the host checks are not running');
 
-export type FitnessWatch = ReturnType<typeof createFitnessWatch>;
+export interface FitnessWatch {
+  /** Checks the requirements now and then periodically. Must be called again when the configuration changes. */
+  start(): void;
+  /** Runs the cheap and the expensive checks now, and waits briefly until all members have the result. */
+  refresh(): Promise<void>;
+  /** The findings that this node would publish with that configuration. */
+  predict(config: ClusterConfig): Promise<FitnessRecord>;
+  /** Replaces the findings about the storage of a guest. */
+  storageChecked(guest: string, faults: readonly Fault[]): void;
+  /** Replaces all findings of the standby checks. */
+  standbyChecked(unfit: readonly { readonly guest: string; readonly findings: readonly Fault[] }[]): void;
+  warnings(): readonly Condition[];
+  stop(): void;
+}
 
-export function createFitnessWatch(deps: FitnessWatchDeps) {
+export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
   const { self, boot, clock } = deps;
   const node = deps.nodeName(self);
   const storage = new Map<string, readonly Fault[]>();
@@ -153,34 +166,29 @@ export function createFitnessWatch(deps: FitnessWatchDeps) {
   }
 
   return {
-    /** Checks the requirements now and then periodically. Must be called again when the configuration changes. */
-    start(): void {
+    start() {
       isRunning = true;
       void check();
     },
-    /** Runs the cheap and the expensive checks now, and waits briefly until all members have the result. */
-    async refresh(): Promise<void> {
+    async refresh() {
       if (!isRunning) return;
       await check(true);
       await published.flush();
     },
-    /** The findings that this node would publish with that configuration. */
-    async predict(config: ClusterConfig): Promise<FitnessRecord> {
+    async predict(config) {
       const result = await deps.check('all', config);
       return recordOf(config, withoutDuplicates(result?.unmet ?? []), result === undefined);
     },
-    /** Replaces the findings about the storage of a guest. */
-    storageChecked(guest: string, faults: readonly Fault[]): void {
+    storageChecked(guest, faults) {
       if (sameJson(faults, storage.get(guest) ?? [])) return;
       storage.set(guest, faults);
       publish();
     },
-    /** Replaces all findings of the standby checks. */
-    standbyChecked(unfit: readonly { readonly guest: string; readonly findings: readonly Fault[] }[]): void {
+    standbyChecked(unfit) {
       standby = new Map(unfit.map(({ guest, findings }) => [guest, findings]));
       publish();
     },
-    warnings(): readonly Condition[] {
+    warnings() {
       const services = (confirmed ?? []).filter(({ service = '' }) => isStandby(service));
       const guests = ofGuests().filter(({ stops, unknown }) => stops === 'start' && !unknown);
       return [
@@ -197,7 +205,7 @@ export function createFitnessWatch(deps: FitnessWatchDeps) {
         ),
       ];
     },
-    stop(): void {
+    stop() {
       isRunning = false;
       run += 1;
       timer();

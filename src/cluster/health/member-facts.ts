@@ -17,9 +17,23 @@ interface MemberFactsDeps {
   readonly changed: (affectsPlacement: boolean) => void;
 }
 
-export type MemberFacts = ReturnType<typeof createMemberFacts>;
+export interface MemberFacts {
+  readonly ledger: Records;
+  bootOf(node: NodeId): string | undefined;
+  store<T>(fact: Fact<T>, node: NodeId, reported: T): void;
+  /** Sets the fact's only listener, which is called as soon as `ledger` has a new value. */
+  onChange<T>(fact: Fact<T>, listener: (node: NodeId, before: T | undefined) => void): void;
+  reevaluateAfter(ms: Millis, isNeeded?: () => boolean): void;
+  stop(): void;
+}
 
-export function createMemberFacts({ view, clock, currentLedger, submit, changed }: MemberFactsDeps) {
+export function createMemberFacts({
+  view,
+  clock,
+  currentLedger,
+  submit,
+  changed,
+}: MemberFactsDeps): MemberFacts {
   const uncommitted = new Map<string, { readonly value: unknown }>();
   const listeners = new Map<string, (node: NodeId, before: never) => void>();
   const timers = new Set<Cancel>();
@@ -27,8 +41,7 @@ export function createMemberFacts({ view, clock, currentLedger, submit, changed 
 
   return {
     ledger,
-    bootOf: (node: NodeId): string | undefined =>
-      view.members.find(({ id }) => id === node)?.incarnation.boot,
+    bootOf: (node) => view.members.find(({ id }) => id === node)?.incarnation.boot,
     store<T>(fact: Fact<T>, node: NodeId, reported: T): void {
       const key = fact.key(node);
       const record = { value: fact.normalize(reported) };
@@ -42,18 +55,17 @@ export function createMemberFacts({ view, clock, currentLedger, submit, changed 
         changed(fact.affectsPlacement === true);
       });
     },
-    /** Sets the fact's only listener, which is called as soon as `ledger` has a new value. */
     onChange<T>(fact: Fact<T>, listener: (node: NodeId, before: T | undefined) => void): void {
       listeners.set(fact.prefix, listener);
     },
-    reevaluateAfter(ms: Millis, isNeeded = (): boolean => true): void {
+    reevaluateAfter(ms, isNeeded = (): boolean => true) {
       const timer = clock.after(ms + 1, () => {
         timers.delete(timer);
         if (isNeeded()) changed(true);
       });
       timers.add(timer);
     },
-    stop(): void {
+    stop() {
       for (const timer of timers) timer();
     },
   };

@@ -35,7 +35,14 @@ export function createOwnWarnings(
   deps: NodeContext & GuardDeps,
   find: () => readonly Condition[],
   findMore: () => readonly Condition[],
-) {
+): {
+  start(): void;
+  stop(): void;
+  /** When each warning first appeared, by its `identityOf`, in wall-clock ms. */
+  readonly since: ReadonlyMap<string, Millis>;
+  /** Publishes the current warnings without the second check, and waits briefly until all members have them. */
+  publish(): Promise<void>;
+} {
   const { self, ledger, guard = unguarded } = deps;
   const since = new Map<string, Millis>();
   let seen: Warnings | undefined;
@@ -64,10 +71,8 @@ export function createOwnWarnings(
   return {
     start,
     stop,
-    /** When each warning first appeared, by its `identityOf`, in wall-clock ms. */
     since,
-    /** Publishes the current warnings without the second check, and waits briefly until all members have them. */
-    publish(): Promise<void> {
+    publish() {
       check();
       lasting = seen;
       return published.flush();

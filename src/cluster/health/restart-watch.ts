@@ -19,11 +19,17 @@ interface Series {
   readonly at: Millis;
 }
 
-export function createRestartWatch(nodeName: (id: NodeId) => string, clock: Pick<Clock, 'wall'>) {
+export function createRestartWatch(
+  nodeName: (id: NodeId) => string,
+  clock: Pick<Clock, 'wall'>,
+): {
+  /** Called when a new start of that node's daemon is detected. A planned restart is not counted. */
+  started(node: NodeId, incarnation: Incarnation, planned?: boolean): void;
+  warnings(): readonly Condition[];
+} {
   const all = new Map<NodeId, Series>();
   return {
-    /** Called when a new start of that node's daemon is detected. A planned restart is not counted. */
-    started(node: NodeId, { boot, count }: Incarnation, planned = false): void {
+    started(node, { boot, count }, planned = false) {
       const at = clock.wall();
       const before = all.get(node);
       const continuesSeries = before?.boot === boot && before.last < count && at - before.at < SERIES_WINDOW;
@@ -31,7 +37,7 @@ export function createRestartWatch(nodeName: (id: NodeId) => string, clock: Pick
       else if (planned) all.set(node, { ...before, first: before.first + 1, last: count });
       else all.set(node, { ...before, last: count, at });
     },
-    warnings: (): readonly Condition[] =>
+    warnings: () =>
       [...all].flatMap(([node, { first, last, since, at }]) =>
         last - first < MIN_RESTARTS || clock.wall() - at >= SERIES_WINDOW
           ? []

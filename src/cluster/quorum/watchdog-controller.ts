@@ -61,7 +61,39 @@ export interface WatchdogControllerDeps
   readonly refused: () => void;
 }
 
-export type WatchdogController = ReturnType<typeof createWatchdogController>;
+export interface WatchdogController {
+  /** Takes over the previous daemon's watchdog, or opens it. Never rejects, and retries if the open fails. */
+  begin(): Promise<void>;
+  /** Must be called when the ledger or the view has changed, because the terms may need to be published again. */
+  follow(): void;
+  /** Must be called before another node can learn that this node's votes have changed. `follow` includes it. */
+  updateKeeper(): void;
+  /** Whether the watchdog resets this node unless it is fed. */
+  armed(): boolean;
+  /** Whether a feeder process holds the device. */
+  hasFeeder(): boolean;
+  /** Whether this daemon has no view yet, and needs a majority for a watchdog that the previous daemon left running. */
+  isTakingOver(): boolean;
+  /** See WatchdogTerms. */
+  guardsDisks(): boolean;
+  /** See SoftwareReset. */
+  overdueAt(): Millis | undefined;
+  /** Whether the last device that was open is the timer of the BMC. */
+  usesBmc(): boolean;
+  /** Must be called before a local start. Returns why it is forbidden: the other nodes may soon treat this node as reset. */
+  forbidsStart(): string | undefined;
+  /** Stops the watchdog after this node has released everything and left the cluster. */
+  left(): Promise<void>;
+  /** Why a drill could not prove that hardware resets this host. */
+  whyNoTest(): string | undefined;
+  /** Lets the watchdog expire, after `left`. Resolves with the reason if the host is still running. Never rejects. */
+  test(): Promise<string>;
+  status(): WatchdogStatus | undefined;
+  waits(): readonly Condition[];
+  warnings(): readonly Condition[];
+  /** Stops feeding when the daemon exits. The watchdog keeps running until the next daemon takes it over. */
+  stop(): void;
+}
 
 /** The terms are never relaxed within one boot, because other nodes may be relying on the stricter ones. */
 function stricter(wanted: FeedingRules, before: FeedingRules | undefined): FeedingRules {
@@ -72,7 +104,7 @@ function stricter(wanted: FeedingRules, before: FeedingRules | undefined): Feedi
   };
 }
 
-export function createWatchdogController(deps: WatchdogControllerDeps) {
+export function createWatchdogController(deps: WatchdogControllerDeps): WatchdogController {
   const { clock, log, emit, notes, boot } = deps;
   let state = NO_WATCHDOG;
   let usesBmc = false;
@@ -265,8 +297,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps) {
   const published = deps.publisher.add(WATCHDOG, () => termsOf(state, boot, tested()));
 
   return {
-    /** Takes over the previous daemon's watchdog, or opens it. Never rejects, and retries if the open fails. */
-    async begin(): Promise<void> {
+    async begin() {
       const configured = deps.config().watchdog;
       note = await notes.read(boot);
       isTakenOver = note !== undefined;
@@ -290,8 +321,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps) {
       await pendingOpen;
       tick();
     },
-    /** Must be called when the ledger or the view has changed, because the terms may need to be published again. */
-    follow(): void {
+    follow() {
       if (state.phase === 'off') return;
       const rules = stricter(
         configuredRules(deps.config(), deps.self, state.settings.hasFeeder),
@@ -302,32 +332,23 @@ export function createWatchdogController(deps: WatchdogControllerDeps) {
       updateLease();
       published.update();
     },
-    /** Must be called before another node can learn that this node's votes have changed. `follow` includes it. */
     updateKeeper,
-    /** Whether the watchdog resets this node unless it is fed. */
-    armed: (): boolean => state.device !== undefined,
-    /** Whether a feeder process holds the device. */
-    hasFeeder: (): boolean => state.settings.hasFeeder === true && !isReleased(),
-    /** Whether this daemon has no view yet, and needs a majority for a watchdog that the previous daemon left running. */
-    isTakingOver: (): boolean => isTakenOver && state.settings.strict && deps.joining(),
-    /** See WatchdogTerms. */
-    guardsDisks: (): boolean =>
+    armed: () => state.device !== undefined,
+    hasFeeder: () => state.settings.hasFeeder === true && !isReleased(),
+    isTakingOver: () => isTakenOver && state.settings.strict && deps.joining(),
+    guardsDisks: () =>
       (state.phase === 'off' ? configuredRules(deps.config(), deps.self) : state.settings).guardsDisks ===
       true,
-    /** See SoftwareReset. */
     overdueAt: softwareReset.overdueAt,
-    /** Whether the last device that was open is the timer of the BMC. */
-    usesBmc: (): boolean => usesBmc,
-    /** Must be called before a local start. Returns why it is forbidden: the other nodes may soon treat this node as reset. */
-    forbidsStart(): string | undefined {
+    usesBmc: () => usesBmc,
+    forbidsStart() {
       const { strict, lease } = state.settings;
       if (strict && !isFresh(clock.now(), lease, support()))
         return 'a majority has not acknowledged this node recently, so its watchdog may reset it';
       updateLease();
       return undefined;
     },
-    /** Stops the watchdog after this node has released everything and left the cluster. */
-    async left(): Promise<void> {
+    async left() {
       timer();
       hasLeft = true;
       updateKeeper();
@@ -348,15 +369,13 @@ export function createWatchdogController(deps: WatchdogControllerDeps) {
         : 'watchdog stopped: nothing is running on this node';
       emit({ name: 'watchdog.stopped', message: text });
     },
-    /** Why a drill could not prove that hardware resets this host. */
-    whyNoTest(): string | undefined {
+    whyNoTest() {
       if (deps.test === undefined || state.device === undefined) return 'its watchdog is not armed';
       return watchdogFlaw(state.device)?.condition.code === 'watchdog.softdog'
         ? 'softdog is not a hardware watchdog. Load the driver for the chipset instead (docs/watchdog.md)'
         : undefined;
     },
-    /** Lets the watchdog expire, after `left`. Resolves with the reason if the host is still running. Never rejects. */
-    async test(): Promise<string> {
+    async test() {
       const { device, settings } = state;
       if (device === undefined || deps.test === undefined) return 'the watchdog is not armed';
       // Otherwise `left` has ended the feeder and the reset in software, so only the hardware can reset this host.
@@ -368,7 +387,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps) {
         return errorMessage(error);
       }
     },
-    status(): WatchdogStatus | undefined {
+    status() {
       const { phase, device, fedAt, why } = state;
       if (phase === 'off') return undefined;
       const common = { why, tested: testState(tested()) };
@@ -380,21 +399,20 @@ export function createWatchdogController(deps: WatchdogControllerDeps) {
         ...common,
       };
     },
-    waits(): readonly Condition[] {
+    waits() {
       if (!state.isReported) return [];
       const since = clock.wall() - (clock.now() - state.fedAt);
       return [
         condition('watchdog.expiring', { cause: state.why, since, until: since + state.settings.timeout }),
       ];
     },
-    warnings: (): readonly Condition[] => [
+    warnings: () => [
       ...warningsOf(state, deps.config().watchdog),
       ...blocked(),
       ...softwareReset.warnings(),
       ...keeperWarnings(),
     ],
-    /** Stops feeding when the daemon exits. The watchdog keeps running until the next daemon takes it over. */
-    stop(): void {
+    stop() {
       timer();
       published.stop();
       if (isReleased()) return;

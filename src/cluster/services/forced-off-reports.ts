@@ -23,7 +23,13 @@ export function forcedOffEvent(service: string, node: string, reason: string): E
   return { name: 'service.forced-off', service, node, message };
 }
 
-export function createForcedOffReports(deps: ForcedOffReportsDeps) {
+export function createForcedOffReports(deps: ForcedOffReportsDeps): {
+  add(service: string, reason: string): void;
+  /** The service's report that is being sent, if any. */
+  sending(service: string): Promise<unknown> | undefined;
+  /** Must be called when the ledger has changed. */
+  follow(): void;
+} {
   const pending = new Map<string, ForcedOff>();
   const sending = new Map<string, Promise<boolean>>();
 
@@ -38,7 +44,7 @@ export function createForcedOffReports(deps: ForcedOffReportsDeps) {
   }
 
   return {
-    add(service: string, reason: string): void {
+    add(service, reason) {
       const fact = { node: deps.self, at: deps.clock.wall(), reason };
       pending.set(service, fact);
       void send(service, fact).then((isDelivered) => {
@@ -46,10 +52,8 @@ export function createForcedOffReports(deps: ForcedOffReportsDeps) {
         if (!isDelivered) deps.emit(forcedOffEvent(service, deps.nodeName(deps.self), reason));
       });
     },
-    /** The service's report that is being sent, if any. */
-    sending: (service: string): Promise<unknown> | undefined => sending.get(service),
-    /** Must be called when the ledger has changed. */
-    follow(): void {
+    sending: (service) => sending.get(service),
+    follow() {
       for (const [service, fact] of pending) {
         const entry = serviceEntry(committedLedger(deps.agreement()), service);
         if (entry === undefined || entry.forcedOff?.at === fact.at) pending.delete(service);

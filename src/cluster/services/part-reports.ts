@@ -16,7 +16,13 @@ export interface PartReportsDeps extends Pick<NodeContext, 'self' | 'clock' | 's
 
 const RESEND_MS: Millis = 1_000;
 
-export function createPartReports(deps: PartReportsDeps, adopted: ReadonlySet<string>) {
+export function createPartReports(
+  deps: PartReportsDeps,
+  adopted: ReadonlySet<string>,
+): {
+  /** Must be called when the ledger or the parts of a local service have changed. */
+  check(): void;
+} {
   const { self, local, clock } = deps;
   let sending = false;
   let cancelResend: Cancel = () => {};
@@ -53,8 +59,7 @@ export function createPartReports(deps: PartReportsDeps, adopted: ReadonlySet<st
   }
 
   return {
-    /** Must be called when the ledger or the parts of a local service have changed. */
-    check(): void {
+    check() {
       if (!sending && differing().length > 0) void reportAll();
     },
   };

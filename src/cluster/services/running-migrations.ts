@@ -21,14 +21,22 @@ export const PROGRESS_PREFIX = 'journey:';
 /** The minimum interval between two reports about one migration. */
 const REPORT_INTERVAL_MS: Millis = 500;
 
-export function createRunningMigrations({ spread, clock }: RunningMigrationsDeps) {
+export interface RunningMigrations {
+  /** Handles a progress report from the local agent. */
+  progress(service: string, progress: MigrationProgress): void;
+  /** Handles a progress report from another node. */
+  onReport(service: string, report: MigrationProgressStatus): void;
+  /** The progress of the migrations in the ledger that have had a report. */
+  of(ledger: Ledger): ReadonlyMap<string, MigrationProgressStatus>;
+}
+
+export function createRunningMigrations({ spread, clock }: RunningMigrationsDeps): RunningMigrations {
   const known = new Map<string, { readonly report: MigrationProgressStatus; readonly at: Millis }>();
   /** Time of the last report for each service, monotonic ms. */
   const spreadAt = new Map<string, Millis>();
 
   return {
-    /** Handles a progress report from the local agent. */
-    progress(service: string, { percent, words, until }: MigrationProgress): void {
+    progress(service, { percent, words, until }) {
       const report = { percent: percent ?? null, words, ...(until !== undefined && { until }) };
       known.set(service, { report, at: clock.wall() });
       const last = spreadAt.get(service);
@@ -39,11 +47,8 @@ export function createRunningMigrations({ spread, clock }: RunningMigrationsDeps
         reason: JSON.stringify(report),
       });
     },
-    /** Handles a progress report from another node. */
-    onReport: (service: string, report: MigrationProgressStatus): void =>
-      void known.set(service, { report, at: clock.wall() }),
-    /** The progress of the migrations in the ledger that have had a report. */
-    of(ledger: Ledger): ReadonlyMap<string, MigrationProgressStatus> {
+    onReport: (service, report) => void known.set(service, { report, at: clock.wall() }),
+    of(ledger) {
       const since = (id: string): Millis => serviceEntry(ledger, id)?.migration?.since ?? Infinity;
       return new Map([...known].flatMap(([id, { report, at }]) => (at < since(id) ? [] : [[id, report]])));
     },

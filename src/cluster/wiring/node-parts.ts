@@ -1,40 +1,51 @@
 /** Constructs the parts of a node and connects them. A callback may refer to a part that is constructed later. */
 
 import type { WitnessStatus } from '#src/api/types/status.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { skip } from '#src/cluster/base/guard.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { createPublisher } from '#src/cluster/base/publisher.ts';
-import { createDirectiveCommands } from '#src/cluster/commands/directive-commands.ts';
+import { createDirectiveCommands, type DirectiveCommands } from '#src/cluster/commands/directive-commands.ts';
 import { createNodeCommands, type NodeCommands } from '#src/cluster/commands/node-commands.ts';
-import { createPlannedMoves } from '#src/cluster/commands/planned-moves.ts';
-import { createWaiver } from '#src/cluster/commands/waiver.ts';
-import { createConfigManager } from '#src/cluster/config/manager.ts';
+import { createPlannedMoves, type PlannedMoves } from '#src/cluster/commands/planned-moves.ts';
+import { createWaiver, type Waiver } from '#src/cluster/commands/waiver.ts';
+import { type ConfigManager, createConfigManager } from '#src/cluster/config/manager.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { createDiskManager, type DiskManager } from '#src/cluster/disks/manager.ts';
+import type { DrbdController } from '#src/cluster/drbd/controller.ts';
 import { guardDrbd } from '#src/cluster/drbd/start-guard.ts';
 import { localEvent } from '#src/cluster/events/local-events.ts';
-import { fenceAgentRunsOf } from '#src/cluster/fencing/agent-runs.ts';
-import { createContainment } from '#src/cluster/fencing/containment.ts';
-import { createFenceTimes } from '#src/cluster/fencing/fence-times.ts';
+import { type FenceAgentRuns, fenceAgentRunsOf } from '#src/cluster/fencing/agent-runs.ts';
+import { type Containment, createContainment } from '#src/cluster/fencing/containment.ts';
+import { createFenceTimes, type FenceTimes } from '#src/cluster/fencing/fence-times.ts';
 import { awaitsStart, canReplace, servesNothing } from '#src/cluster/fencing/futile-hold.ts';
 import { raceTermsOf } from '#src/cluster/fencing/race-terms.ts';
-import { createRefutation } from '#src/cluster/fencing/refutation.ts';
+import { createRefutation, type Refutation } from '#src/cluster/fencing/refutation.ts';
 import { grantsLease, isEchoWithheld, isRecordedAlive } from '#src/cluster/fencing/withheld-echoes.ts';
 import { guardGuests } from '#src/cluster/guests/guarded-agents.ts';
-import { createGuestManager } from '#src/cluster/guests/manager.ts';
+import { createGuestManager, type GuestManager } from '#src/cluster/guests/manager.ts';
 import { isSharedResourceWarning } from '#src/cluster/health/own-warnings.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { isServiceKey } from '#src/cluster/ledger/records.ts';
 import { hasMissedUpgrade } from '#src/cluster/ledger/upgrade.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { createPreview, type Preview } from '#src/cluster/operations/rolling/preview.ts';
-import { createShutdownCommands } from '#src/cluster/operations/shutdown/commands.ts';
+import { createShutdownCommands, type ShutdownCommands } from '#src/cluster/operations/shutdown/commands.ts';
 import { createShutdownExecutor, type ShutdownExecutor } from '#src/cluster/operations/shutdown/executor.ts';
-import { createQuorumController, quorumDelegate } from '#src/cluster/quorum/controller.ts';
-import { createSupervisor } from '#src/cluster/reporter/supervisor.ts';
+import {
+  createQuorumController,
+  type QuorumController,
+  quorumDelegate,
+} from '#src/cluster/quorum/controller.ts';
+import { createSupervisor, type Supervisor } from '#src/cluster/reporter/supervisor.ts';
 import { createOrderExecutor, type OrderExecutor } from '#src/cluster/services/order-executor.ts';
-import { createRunningMigrations, migrationTarget } from '#src/cluster/services/running-migrations.ts';
+import {
+  createRunningMigrations,
+  migrationTarget,
+  type RunningMigrations,
+} from '#src/cluster/services/running-migrations.ts';
+import type { StrayWatch } from '#src/cluster/services/stray-watch.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
@@ -43,16 +54,16 @@ import { committedLedger } from '#src/membership/ledger.ts';
 import { Membership } from '#src/membership/membership.ts';
 import type { MembershipConfig, MembershipDelegate } from '#src/membership/membership-types.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
-import type { LocalEvent } from '#src/resources/node/local-types.ts';
-import { createChanges } from '../base/changes.ts';
+import type { LocalEvent, LocalServices } from '#src/resources/node/local-types.ts';
+import { type Changes, createChanges } from '../base/changes.ts';
 import { type ClusterRpcDeps, createClusterRpc } from '../calls/transport.ts';
-import { createDaemonControl } from '../config/daemon-control.ts';
+import { createDaemonControl, type DaemonControl } from '../config/daemon-control.ts';
 import { whyBarred } from '../fencing/barred-peers.ts';
 import { createLockspaceManager, type LockspaceManager } from '../lockspaces/manager.ts';
 import { createDeparture, type Departure } from '../operations/departure.ts';
-import { createPlannedReboots } from '../operations/reboot/planned-reboots.ts';
-import { createRollingChanges } from '../operations/rolling/changes.ts';
-import { createOperationTracker } from '../operations/tracker.ts';
+import { createPlannedReboots, type PlannedReboots } from '../operations/reboot/planned-reboots.ts';
+import { createRollingChanges, type RollingChanges } from '../operations/rolling/changes.ts';
+import { createOperationTracker, type OperationTracker } from '../operations/tracker.ts';
 import { createStrayGuard } from '../services/stray-guard.ts';
 import { wireDrbd } from './drbd.ts';
 import { wireLocalServices } from './local-services.ts';
@@ -74,9 +85,42 @@ export interface NodeHooks {
 }
 
 /** The long-lived parts of a node, which node.ts drives. */
-export type NodeParts = ReturnType<typeof wireParts>;
+export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
+  readonly node: NodeDeps;
+  readonly changes: Changes;
+  readonly configManager: ConfigManager;
+  readonly local: LocalServices;
+  readonly membership: Membership;
+  readonly rpc: ClusterRpc;
+  readonly migrations: RunningMigrations;
+  readonly fenceTimes: FenceTimes;
+  readonly refutation: Refutation;
+  readonly containment: Containment;
+  readonly fences: FenceAgentRuns;
+  readonly orderExecutor: OrderExecutor;
+  readonly quorum: QuorumController;
+  readonly daemon: DaemonControl;
+  readonly preview: Preview;
+  readonly operations: OperationTracker;
+  readonly rolling: RollingChanges;
+  readonly operators: NodeCommands;
+  readonly waiver: Waiver;
+  readonly reboots: PlannedReboots;
+  readonly moves: PlannedMoves;
+  readonly directives: DirectiveCommands;
+  readonly drbd: DrbdController;
+  readonly lockspaces: LockspaceManager;
+  readonly guests: GuestManager;
+  readonly disks: DiskManager;
+  readonly findStrays: StrayWatch['scan'];
+  readonly departure: Departure;
+  readonly shutdown: ShutdownExecutor;
+  readonly shutdownCommands: ShutdownCommands;
+  readonly watches: Watches;
+  readonly reports: Supervisor;
+}
 
-export function wireParts(node: NodeDeps, hooks: NodeHooks) {
+export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   const { incarnation, log, runDirectory } = node;
   const { id } = node.self;
   const self: Member = { id, incarnation };

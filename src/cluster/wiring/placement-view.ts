@@ -8,12 +8,16 @@ import type { NodeId } from '#src/membership/types.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
 /** Each instance serves one observation. */
-export type PlacementView = ReturnType<typeof placementView>;
+export interface PlacementView {
+  /** Does the slow work in slices, so that `read` has to rank only the services that have changed since. */
+  prepare(): Promise<void>;
+  read(): Observations['placement'];
+}
 
 export function placementView(
   { clock, config }: Pick<NodeContext, 'clock' | 'config'>,
   { services, drain }: Coordinator,
-) {
+): PlacementView {
   const ranked = new Map<string, { readonly entry: ServiceEntry | undefined; readonly delay: Delay }>();
   const drains = new Map<NodeId, Left>();
 
@@ -36,12 +40,11 @@ export function placementView(
   const pending = () => services.index.where((one) => one.state !== 'started' && one.state !== 'disabled');
 
   return {
-    /** Does the slow work in slices, so that `read` has to rank only the services that have changed since. */
-    async prepare(): Promise<void> {
+    async prepare() {
       await mapInSlices(clock, pending(), ({ id }) => delayOf(id));
       await mapInSlices(clock, config().nodes, ({ id }) => drains.set(id, drain.left(id)));
     },
-    read: (): Observations['placement'] => ({
+    read: () => ({
       delays: new Map(pending().map(({ id }) => [id, delayOf(id)])),
       left: new Map(config().nodes.map(({ id }) => [id, drains.get(id) ?? drain.left(id)])),
     }),
