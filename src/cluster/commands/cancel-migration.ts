@@ -36,10 +36,66 @@ export async function cancelMigration(
   deps: CancelMigrationDeps,
   { service: name, who = '' }: CancelMigrationCommand,
 ): Promise<CommandResult> {
-  const { services } = deps.coordinator;
+  const { nodeName } = deps;
+  const { services, directives } = deps.coordinator;
   const id = serviceId(name);
+
+  function reply(code: ResultCode, message: string | Advice): CommandResult {
+    const owner = services.entry(id)?.owner ?? 0;
+    return { ...result(code, message), owner: owner === 0 ? null : nodeName(owner) };
+  }
+
+  const refuse = (code: ResultCode, cause: Advice): CommandResult =>
+    reply(code, advise`${id}: cannot cancel the migration: ${cause}`);
+  const whereIs = ({ state, owner }: ServiceEntry): string =>
+    `${inState(state === 'started' ? 'running' : state)}${owner === 0 ? '' : ` on ${nodeName(owner)}`}`;
+  const tooLate = (entry: ServiceEntry): CommandResult =>
+    refuse('FAIL', advise`it has already completed, and the guest ${whereIs(entry)}`);
+  /** A doubt remains until the target has released the guest's disks, so that only one node is Primary (S5). */
+  const isUnsettled = (one: string): boolean =>
+    services.entry(one)?.state === 'migrating' || services.inDoubt(one);
+
+  /** Returns the refusal if the source cannot abort the migration. */
+  async function askSource(source: NodeId): Promise<CommandResult | undefined> {
+    const answer = await deps.rpc.ask(source, 'check-cancel', { service: id });
+    if (answer instanceof Error) return refuse('AGAIN', advise`${nodeName(source)} ${answer.clause}`);
+    return answer.objection === undefined ? undefined : refuse('FAIL', advise`${answer.objection}`);
+  }
+
+  /** Whether a drain or the return after a standby is going to migrate the guest, or was until an earlier cancellation. */
+  function isPending(service: ServiceConfig, entry: ServiceEntry): boolean {
+    if (entry.state !== 'started' || !services.migratable(service).can) return false;
+    const isDrained = directives.standby(entry.owner) !== undefined;
+    return isDrained || awayFrom(entry) !== undefined || canceledMove(entry) !== undefined;
+  }
+
+  /** Why the guest cannot keep running on the node. */
+  function mustLeave(node: NodeId): string | undefined {
+    if (deps.leaving().has(node))
+      return `${nodeName(node)} is leaving the cluster, so the guest cannot stay there`;
+    const needsReset = directives.standby(node)?.reboot?.reset !== undefined;
+    return needsReset ? `${nodeName(node)} must be reset, so the guest cannot stay there` : undefined;
+  }
+
+  function outcomeOf(from: NodeId): CommandResult {
+    const entry = services.entry(id);
+    if (entry === undefined) return result('NOSERVICE', noSuchService(id, services.index.services));
+    if (entry.state !== 'started')
+      return reply('FAIL', `${id} ${whereIs(entry)} after its migration: ${entry.why}`);
+    if (entry.owner !== from) return tooLate(entry);
+    const node = nodeName(from);
+    const done = `${id} keeps running on ${node}; its migration was canceled`;
+    const standby = directives.standby(from);
+    if (standby === undefined || standby.reboot !== undefined) return reply('SUCCESS', done);
+    const later = picket('standby', node);
+    return reply(
+      'SUCCESS',
+      advise`${done}. ${node} remains in standby. To move the guest later, run: ${later}`,
+    );
+  }
+
   const source = services.entry(id)?.state === 'migrating' ? services.entry(id)?.owner : undefined;
-  const refusal = source === undefined ? undefined : await askSource(deps, id, source);
+  const refusal = source === undefined ? undefined : await askSource(source);
   if (refusal !== undefined) return refusal;
   const [service, entry] = [services.index.find(id), services.entry(id)];
   if (service === undefined || entry === undefined)
@@ -51,15 +107,15 @@ export async function cancelMigration(
   );
   const wasQueued = deps.skipRebalance(id, 'its migration was canceled');
   deps.commands.check();
-  if (entry.owner !== from) return tooLate(deps, id, entry);
+  if (entry.owner !== from) return tooLate(entry);
   if (
     entry.state !== 'migrating' &&
-    !isPending(deps, service, entry) &&
+    !isPending(service, entry) &&
     !((hadCommand || wasQueued) && entry.state === 'started')
   )
-    return reply(deps, id, 'INVAL', `${id} is not migrating; it ${whereIs(deps, entry)}`);
-  const need = mustLeave(deps, from);
-  if (need !== undefined) return refuse(deps, id, 'FAIL', advise`${need}`);
+    return reply('INVAL', `${id} is not migrating; it ${whereIs(entry)}`);
+  const need = mustLeave(from);
+  if (need !== undefined) return refuse('FAIL', advise`${need}`);
 
   const group = [service, ...services.index.together(service)].flatMap((one) =>
     services.entry(one.id)?.owner === from ? one.id : [],
@@ -68,90 +124,10 @@ export async function cancelMigration(
   for (const each of group) services.apply(each, { type: 'cancel-move', request });
   services.evaluate();
   const outcome = await deps.commands.wait(
-    () => (group.some((each) => isUnsettled(deps, each)) ? undefined : outcomeOf(deps, id, from)),
-    () =>
-      reply(deps, id, 'AGAIN', advise`${id}: the migration is still being canceled; see ${picket('status')}`),
+    () => (group.some(isUnsettled) ? undefined : outcomeOf(from)),
+    () => reply('AGAIN', advise`${id}: the migration is still being canceled; see ${picket('status')}`),
   );
   // A command is done only when every member has stored its result (S8).
   const committed = await Promise.all(group.map(services.committed));
   return committed.includes(false) ? VIEW_CHANGED : outcome;
-}
-
-/** Returns the refusal if the source cannot abort the migration. */
-async function askSource(
-  deps: CancelMigrationDeps,
-  id: string,
-  source: NodeId,
-): Promise<CommandResult | undefined> {
-  const answer = await deps.rpc.ask(source, 'check-cancel', { service: id });
-  if (!(answer instanceof Error))
-    return answer.objection === undefined ? undefined : refuse(deps, id, 'FAIL', advise`${answer.objection}`);
-  return refuse(deps, id, 'AGAIN', advise`${deps.nodeName(source)} ${answer.clause}`);
-}
-
-/** Whether a drain or the return after a standby is going to migrate the guest, or was until an earlier cancellation. */
-function isPending(
-  { coordinator }: CancelMigrationDeps,
-  service: ServiceConfig,
-  entry: ServiceEntry,
-): boolean {
-  if (entry.state !== 'started' || !coordinator.services.migratable(service).can) return false;
-  const isDrained = coordinator.directives.standby(entry.owner) !== undefined;
-  return isDrained || awayFrom(entry) !== undefined || canceledMove(entry) !== undefined;
-}
-
-/** Why the guest cannot keep running on the node. */
-function mustLeave(
-  { coordinator, leaving, nodeName }: CancelMigrationDeps,
-  node: NodeId,
-): string | undefined {
-  if (leaving().has(node)) return `${nodeName(node)} is leaving the cluster, so the guest cannot stay there`;
-  const needsReset = coordinator.directives.standby(node)?.reboot?.reset !== undefined;
-  return needsReset ? `${nodeName(node)} must be reset, so the guest cannot stay there` : undefined;
-}
-
-/** A doubt remains until the target has released the guest's disks, so that only one node is Primary (S5). */
-function isUnsettled({ coordinator: { services } }: CancelMigrationDeps, id: string): boolean {
-  return services.entry(id)?.state === 'migrating' || services.inDoubt(id);
-}
-
-function outcomeOf(deps: CancelMigrationDeps, id: string, from: NodeId): CommandResult {
-  const { services, directives } = deps.coordinator;
-  const entry = services.entry(id);
-  if (entry === undefined) return result('NOSERVICE', noSuchService(id, services.index.services));
-  if (entry.state !== 'started')
-    return reply(deps, id, 'FAIL', `${id} ${whereIs(deps, entry)} after its migration: ${entry.why}`);
-  if (entry.owner !== from) return tooLate(deps, id, entry);
-  const name = deps.nodeName(from);
-  const done = `${id} keeps running on ${name}; its migration was canceled`;
-  const standby = directives.standby(from);
-  if (standby === undefined || standby.reboot !== undefined) return reply(deps, id, 'SUCCESS', done);
-  return reply(
-    deps,
-    id,
-    'SUCCESS',
-    advise`${done}. ${name} remains in standby. To move the guest later, run: ${picket('standby', name)}`,
-  );
-}
-
-function tooLate(deps: CancelMigrationDeps, id: string, entry: ServiceEntry): CommandResult {
-  return refuse(deps, id, 'FAIL', advise`it has already completed, and the guest ${whereIs(deps, entry)}`);
-}
-
-function whereIs({ nodeName }: CancelMigrationDeps, { state, owner }: ServiceEntry): string {
-  return `${inState(state === 'started' ? 'running' : state)}${owner === 0 ? '' : ` on ${nodeName(owner)}`}`;
-}
-
-function refuse(deps: CancelMigrationDeps, id: string, code: ResultCode, cause: Advice): CommandResult {
-  return reply(deps, id, code, advise`${id}: cannot cancel the migration: ${cause}`);
-}
-
-function reply(
-  deps: CancelMigrationDeps,
-  id: string,
-  code: ResultCode,
-  message: string | Advice,
-): CommandResult {
-  const owner = deps.coordinator.services.entry(id)?.owner ?? 0;
-  return { ...result(code, message), owner: owner === 0 ? null : deps.nodeName(owner) };
 }

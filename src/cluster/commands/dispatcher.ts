@@ -27,15 +27,14 @@ export function createCommandDispatcher(
   const { coordinator, clock } = deps;
   const commands = createServiceCommands(deps);
   const nodeName = (id: number): string => nameOfNode(deps.nodes(), id);
+  const guests = { ...deps, rpc: () => deps.rpc };
   let isStopped = false;
   const queue = createCommandQueue({
     async run(command, overruled) {
-      const loss = await stopRefusal({ ...deps, rpc: () => deps.rpc }, coordinator, command);
+      const loss = await stopRefusal(guests, coordinator, command);
       if (loss !== undefined) return loss;
       const isMove = command.verb === 'relocate' || command.verb === 'migrate';
-      const refused = isMove
-        ? await refusedTargets({ ...deps, rpc: () => deps.rpc }, coordinator, command)
-        : undefined;
+      const refused = isMove ? await refusedTargets(guests, coordinator, command) : undefined;
       if (isStopped) return VIEW_CHANGED;
       // The preferred node is resolved when the command starts, because the node may have joined or left by then.
       return coordinator.annotate(

@@ -247,19 +247,16 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     const value = { version: next.config.version, digest: next.digest, at: clock.wall(), by, why, changing };
     // A fresh record supersedes any record that an offline node has for a service with the same name.
     const fresh = plan.added.map((service) => [service.id, newEntry(service, clock.wall())] as const);
-    if (stopped || !(await submit(new Map<string, unknown>([[CONFIG_KEY, value], ...fresh]))))
-      return overtaken(next);
+    if (stopped || !(await submit(new Map<string, unknown>([[CONFIG_KEY, value], ...fresh])))) {
+      const hint = 'run picket config show to see whether it is active';
+      return pushResult('AGAIN', `the view changed while ${nameOf(next)} was being applied: ${hint}`);
+    }
     for (const [id] of fresh) deps.services().forget(id);
     for (const node of members) storedOn.add(node);
     comparing = undefined;
     rollout.resume();
     deps.services().evaluate();
     return wait ? followed(next) : pushResult('SUCCESS', `${nameOf(next)} is active`);
-  }
-
-  function overtaken(next: Configuration): ConfigPushResult {
-    const hint = 'run picket config show to see whether it is active';
-    return pushResult('AGAIN', `the view changed while ${nameOf(next)} was being applied: ${hint}`);
   }
 
   /** Asks every member to check and store the version, and returns all problems. */

@@ -99,10 +99,6 @@ export function createRollout(deps: RolloutDeps): Rollout {
     return findService(deps.config().services, id);
   }
 
-  function changing(): readonly ChangingService[] {
-    return deps.record()?.changing ?? [];
-  }
-
   /** Stores the remaining work for the service. `next` is undefined if there is none. */
   async function store(
     id: string,
@@ -124,7 +120,7 @@ export function createRollout(deps: RolloutDeps): Rollout {
     if (pendingChange(deps.record(), id)?.what === 'added')
       return 'it is new and is being probed on all nodes';
     // A resource is released only once all members have stored the release.
-    return heldBy(service, changing()) ?? heldBy(service, deps.settled()?.changing ?? []);
+    return heldBy(service, deps.record()?.changing ?? []) ?? heldBy(service, deps.settled()?.changing ?? []);
   }
 
   function isBlocked(id: string): boolean {
@@ -228,10 +224,7 @@ export function createRollout(deps: RolloutDeps): Rollout {
    */
   async function stopOn(id: string, others: readonly Found[]): Promise<readonly Found[]> {
     const stops = await Promise.all(others.map(({ node }) => deps.perform(node, id, 'stop')));
-    const left = others.filter((_, index) => {
-      const done = stops[index];
-      return done?.kind !== 'done' || !done.ok;
-    });
+    const left = others.filter((_, index) => stops[index]?.kind !== 'done' || !stops[index].ok);
     unclear.set(id, left.map(({ node, reason }) => `${deps.nodeName(node)}: ${reason}`).join('; '));
     return left;
   }

@@ -1,12 +1,36 @@
 /** Events for the state of a peer and for a new view. */
 import { took } from '#src/base/elapsed-time.ts';
 import type { Millis } from '#src/base/ports.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
+import type { Monitor } from '#src/cluster/base/monitor.ts';
 import type { PeerChange } from '#src/membership/detector.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
 
+/**
+ * A peer that does not receive this node's heartbeats alternates between up and late with each heartbeat that it sends,
+ * and that is reported only once.
+ */
+export function createPeerNews({ self, config, membership, nodeName, emit }: NodeContext): Monitor {
+  const deaf = new Set<NodeId>();
+  return {
+    peerChanged(change) {
+      const { id, to, renewed, deafFor } = change;
+      const { warntime, deadtime } = config().heartbeat;
+      const unheardFor = membership().peer(id)?.unheardFor ?? 0;
+      const isDeaf = to === 'late' && deafFor !== undefined;
+      if (deaf.has(id) && (isDeaf || (to === 'up' && !renewed && unheardFor >= warntime))) return;
+      if (isDeaf) deaf.add(id);
+      else deaf.delete(id);
+      const { lastStall } = membership();
+      const stalledFor = (lastStall?.ago ?? Infinity) < deadtime ? lastStall?.for : undefined;
+      emit(peerEvent(change, nodeName(id), nodeName(self), stalledFor));
+    },
+  };
+}
+
 /** `stalledFor`: how long this node itself was stalled just before the change. */
-export function peerEvent(change: PeerChange, node: string, self: string, stalledFor?: Millis): EventFields {
+function peerEvent(change: PeerChange, node: string, self: string, stalledFor?: Millis): EventFields {
   const { to, renewed, silentFor, refused, deafFor, evidence } = change;
   const silent = Math.round(silentFor);
   const messages = {

@@ -119,8 +119,7 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
   }
 
   function named(name: string): readonly Due[] {
-    const node = deps.config().nodes.find((one) => one.name === name);
-    return node === undefined ? [] : devicesOf(node);
+    return deps.config().nodes.flatMap((node) => (node.name === name ? devicesOf(node) : []));
   }
 
   /**
@@ -240,15 +239,8 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     const notPassword = result.notPassword && { notPassword: result.notPassword };
     if (before?.why === result.reason) return;
     const since = before?.since ?? clock.wall();
-    const saysOff = isDoubted ? { saysOff: true as const } : {};
-    failing.set(key, {
-      node: node.name,
-      device: label,
-      since,
-      why: result.reason,
-      ...saysOff,
-      ...notPassword,
-    });
+    const fault = { node: node.name, device: label, since, why: result.reason };
+    failing.set(key, { ...fault, ...(isDoubted && { saysOff: true }), ...notPassword });
     const message = `fence device ${label} of ${node.name} is not working: ${result.reason}`;
     deps.emit({ name: 'fence.device-failed', node: node.name, message });
     deps.changed();

@@ -57,19 +57,12 @@ export function operationsInProgress(
     const isDown = record.reboot.told !== undefined && !members.some((member) => member.id === id);
     if (isDown && expectedBackFor(record, now) === 0) continue;
     const kind = record.reboot.drill ? 'drill' : 'reboot';
-    add(
-      kind,
-      `a ${record.reboot.reset === undefined ? kind : 'reset'} of ${name} is in progress`,
-      record,
-      id,
-    );
+    const what = record.reboot.reset === undefined ? kind : 'reset';
+    add(kind, `a ${what} of ${name} is in progress`, record, id);
   }
-  if (client !== undefined)
-    add(
-      client.kind,
-      `${client.command} is running on ${nameOfNode(nodes, client.node)}`,
-      client,
-      client.node,
-    );
+  if (client !== undefined) {
+    const { kind, command, node } = client;
+    add(kind, `${command} is running on ${nameOfNode(nodes, node)}`, client, node);
+  }
   return found;
 }

@@ -94,13 +94,8 @@ export function createDeparture(deps: DepartureDeps): Departure {
       for (const { id, instanceOf } of wave) {
         // Any service may use a per-node instance. The others wait only for their dependents.
         const first = instanceOf === undefined ? dependentsOf(services, id) : earlier;
-        stops.set(
-          id,
-          stopAfter(
-            id,
-            first.flatMap((other) => stops.get(other) ?? []),
-          ),
-        );
+        const awaited = first.flatMap((other) => stops.get(other) ?? []);
+        stops.set(id, stopAfter(id, awaited));
       }
     }
     return firstFailure([...stops.values()]);
@@ -210,13 +205,17 @@ export function createDeparture(deps: DepartureDeps): Departure {
     return hasLeft() && deps.membership().usableView !== undefined;
   }
 
-  function leavers(): ReadonlySet<NodeId> {
+  function peersThat(announce: (heartbeat: Heartbeat) => boolean | undefined): readonly NodeId[] {
     const peers = deps.membership().peers();
+    return peers.flatMap(({ id, heartbeat, state }) =>
+      heartbeat && announce(heartbeat) && state !== 'dead' ? id : [],
+    );
+  }
+
+  function leavers(): ReadonlySet<NodeId> {
     const { ledger, activeView } = deps.membership().agreement;
-    const others = peers
-      .filter(({ heartbeat, state }) => heartbeat?.state === 'leaving' && state !== 'dead')
-      .map(({ id }) => id)
-      .filter((id) => !isRecalled(ledger, id, activeView?.epoch));
+    const announced = peersThat(({ state }) => state === 'leaving');
+    const others = announced.filter((id) => !isRecalled(ledger, id, activeView?.epoch));
     // A departure that is about to be withdrawn must not stop a service.
     const isSelf = leaving && (deps.recalled?.() ?? whyPeerNeeds()) === undefined;
     return new Set(isSelf ? [...others, deps.self] : others);
@@ -227,11 +226,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
   }
 
   function wouldLeave(): ReadonlySet<NodeId> {
-    const others = deps
-      .membership()
-      .peers()
-      .filter(({ heartbeat, state }) => heartbeat?.toLeave === true && state !== 'dead')
-      .map(({ id }) => id);
+    const others = peersThat(({ toLeave }) => toLeave);
     return new Set(isPostponed() ? [...others, deps.self] : others);
   }
 

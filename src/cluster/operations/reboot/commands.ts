@@ -24,6 +24,7 @@ import { createResetRequest, type ResetRequest } from '#src/cluster/operations/r
 import { begun, notRebooted, viewChanged } from '#src/cluster/services/directive-messages.ts';
 import { LONGEST_WAIT_MS } from '#src/cluster/services/drain.ts';
 import type { NodeConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import { isFixedLimit } from '#src/config/services/migration-limits.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
@@ -59,6 +60,8 @@ const STORE_TIMEOUT_MS: Millis = 60_000;
 
 export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   const { self, clock } = deps;
+  const ownName = (): string => nameOfNode(deps.config().nodes, self.id);
+  const refuseHere = (why: string): Promise<void> => refuse(ownName(), self.incarnation, why);
   const rebootExecutor = createRebootExecutor({ ...deps, refuse: refuseHere });
   const followResets = createResetExecutor({ ...deps, refuse });
   const resetRequest = createResetRequest({ ...deps, ask: askForReset });
@@ -173,19 +176,12 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     return result('SUCCESS', `${name} has no services and is leaving the cluster to reboot`);
   }
 
-  async function refuse({ name }: NodeConfig, target: Incarnation, why: string): Promise<void> {
-    await sendWithRetry({ step: 'failed', node: name, target, why }, FORWARD_MS);
+  async function refuse(node: string, target: Incarnation, why: string): Promise<void> {
+    await sendWithRetry({ step: 'failed', node, target, why }, FORWARD_MS);
   }
 
-  async function refuseHere(why: string): Promise<void> {
-    const node = deps.config().nodes.find(({ id }) => id === self.id);
-    if (node !== undefined) await refuse(node, self.incarnation, why);
-  }
-
-  async function askForReset(reset: string): Promise<CommandResult> {
-    const node = deps.config().nodes.find(({ id }) => id === self.id);
-    if (node === undefined) return result('NODE', 'this node is not in cluster.xml');
-    const step = { step: 'begin', node: node.name, target: self.incarnation, who: '', stop: false } as const;
+  function askForReset(reset: string): Promise<CommandResult> {
+    const step = { step: 'begin', node: ownName(), target: self.incarnation, who: '', stop: false } as const;
     return sendWithRetry({ ...step, patience: LONGEST_WAIT_MS, reset }, FORWARD_MS);
   }
 

@@ -23,7 +23,7 @@ export interface ResetExecutorDeps {
   readonly membership: () => Pick<Membership, 'agreement' | 'stallCheck'>;
   readonly operators: () => Pick<ClusterControl, 'fence'> & { withdrawDrill(node: NodeId): void };
   /** Reports to the coordinator why the node is not reset. Never rejects. */
-  readonly refuse: (node: NodeConfig, target: Incarnation, why: string) => Promise<void>;
+  readonly refuse: (node: string, target: Incarnation, why: string) => Promise<void>;
 }
 
 /** Returns a function that must be called after each ledger change. */
@@ -53,7 +53,7 @@ export function createResetExecutor(deps: ResetExecutorDeps): () => void {
     const { code, message } = await deps.operators().fence({ node: node.name, ...how });
     // Once the view has changed, the fence record determines the result of a drill.
     if (now.drill && due(node) === undefined) return;
-    if (code === 'INVAL' || code === 'QUORUM') await deps.refuse(node, now.target, message);
+    if (code === 'INVAL' || code === 'QUORUM') await deps.refuse(node.name, now.target, message);
   }
 
   return () => {
