@@ -19,15 +19,16 @@ test.each([
   ['2026-11-19', new Date(2026, 10, 19).getTime()],
   ['2026-11-19 4:30', new Date(2026, 10, 19, 4, 30).getTime()],
   ['2026-11-19T04:30:01', new Date(2026, 10, 19, 4, 30, 1).getTime()],
+  ['yesterday', new Date(2026, 10, 20).getTime()],
   ['@1700000000.5', 1_700_000_000_500],
 ])('%s is a time', (text, at) => {
   expect(readTime(text, '--from', NOW)).toBe(at);
 });
 
-test.each(['', 'yesterday', '25:00', '2026-02-30', '4', '12:60', '2026-11-1902:00'])(
+test.each(['', 'last night', '25:00', '2026-02-30', '4', '12:60', '2026-11-1902:00'])(
   '%j is not a time',
   (text) => {
-    expect(() => readTime(text, '--from', NOW)).toThrow(/--from .* is not a valid time\. Use/);
+    expect(() => readTime(text, '--from', NOW)).toThrow(/--from requires a time such as/);
   },
 );
 

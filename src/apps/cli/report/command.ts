@@ -19,6 +19,7 @@ import { versionLine } from '#src/apps/cli/version.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { stamp } from '#src/conditions/times.ts';
 import { statusText } from '#src/views/status/text.ts';
+import { givenTime } from '../shared/given-time.ts';
 import { type ArchiveBuilder, openArchiveBuilder } from './archive.ts';
 import { createReportPorts, type ReportPorts } from './ports.ts';
 
@@ -46,11 +47,6 @@ interface Gathered {
 const plain = (text: string): string => text;
 const PLAIN = { good: plain, bad: plain, careful: plain, heading: plain, dim: plain };
 const YIELD_MS: Millis = 5_000;
-
-const MINUTE: Millis = 60_000;
-const DAY: Millis = 1440 * MINUTE;
-const UNITS: Readonly<Record<string, Millis>> = { s: 1_000, m: MINUTE, min: MINUTE, h: 60 * MINUTE, d: DAY };
-const FORMS = '"2026-11-21 02:00", "02:00", 6h (6 hours ago) or now';
 
 /** Returns exit code 0 if the archive was written, even if some nodes are missing from it. */
 export async function reportCommand(options: ReportOptions): Promise<number> {
@@ -252,31 +248,9 @@ async function yieldToOthers({ commands, env }: ReportPorts): Promise<void> {
   await commands.run({ file: 'ionice', args: ['-c', '3', '-p', pid], env, timeout: YIELD_MS });
 }
 
-/** Parses a --from or --to value, or throws CliError. `02:00` means the most recent occurrence of that time. */
+/** Like `givenTime`, but a report covers the past: `6h` means 6 hours ago, and `02:00` its most recent occurrence. */
 export function readTime(text: string, option: string, now: Millis): Millis {
   const given = text.trim();
-  if (given === 'now') return now;
-  const ago = /^-?(\d{1,6})\s*(s|m|min|h|d)(?:\s+ago)?$/.exec(given);
-  if (ago !== null) return now - Number(ago[1]) * (UNITS[ago[2] ?? ''] ?? 0);
-  const seconds = /^@(\d{1,12}(?:\.\d{1,3})?)$/.exec(given);
-  if (seconds !== null) return Math.round(Number(seconds[1]) * 1000);
-  const date = /^(?:(\d{4})-(\d\d)-(\d\d))?(?:(?:^|[ T])(\d\d?):(\d\d)(?::(\d\d))?)?$/.exec(given);
-  const at = date === null || given === '' ? undefined : localTime(date, now);
-  if (at === undefined)
-    throw new CliError(`${option} ${JSON.stringify(text)} is not a valid time. Use ${FORMS}`, 2);
-  return at;
-}
-
-function localTime(found: RegExpExecArray, now: Millis): Millis | undefined {
-  const [year, month, day, hour = 0, minute = 0, second = 0] = found
-    .slice(1)
-    .map((part: string | undefined) => (part === undefined ? undefined : Number(part)));
-  if (hour > 23 || minute > 59 || second > 59) return undefined;
-  if (year === undefined || month === undefined || day === undefined) {
-    const today = new Date(now);
-    const at = today.setHours(hour, minute, second, 0);
-    return at <= now ? at : new Date(at).setDate(new Date(at).getDate() - 1);
-  }
-  const at = new Date(year, month - 1, day, hour, minute, second);
-  return at.getMonth() === month - 1 && at.getDate() === day ? at.getTime() : undefined;
+  const at = givenTime(option, /^\d+\s*(s|m|min|h|d)$/.test(given) ? `${given} ago` : given, now);
+  return at > now && /^[\d:]+$/.test(given) ? new Date(at).setDate(new Date(at).getDate() - 1) : at;
 }
