@@ -14,6 +14,7 @@ const NAME = 'picket-launcher';
 
 /** Wraps the program in a shell unless it is on the system disk. A bare name may resolve to /usr/local. */
 export function launched({ file, args }: Started): Started {
+  if (file === 'sh') return { file: '/bin/sh', args };
   if (isOwnStorage(file)) return { file, args };
   return { file: '/bin/sh', args: ['-c', 'exec "$@"', NAME, file, ...args] };
 }

@@ -39,7 +39,7 @@ const OVERLAYS = '/var/lib/libvirt/images/overlays';
 const OVERLAYS_MS: Millis = 5_000;
 
 /** Missing paths are not an error here, because libvirt reports a missing image itself. */
-const LIST = `find -L "$@" -maxdepth 1 -type f -printf '%T@ %p\\n' 2>/dev/null; exit 0`;
+const LIST = `[ $# = 1 ] && [ ! -e "$1" ] || find -L "$@" -maxdepth 1 -type f -printf '%T@ %p\\n' 2>/dev/null; exit 0`;
 /**
  * A qcow2 header begins with QFI, and holds the name of the backing file between control bytes. The first line saves
  * three processes per file if there is no such header.
