@@ -119,9 +119,17 @@ export function lastFenceOf(ledger: Ledger, node: NodeId): Fence<FenceRecord> | 
   return fenceRecords(ledger).findLast(({ record }) => record.node === node);
 }
 
-export const fenceFacts: (ledger: Ledger) => readonly Fence<FenceFacts>[] = fenceRecords;
-export const readFenceFacts: (ledger: Ledger, id: string) => FenceFacts | undefined = readFence;
-export const lastFenceFacts: (ledger: Ledger, node: NodeId) => Fence<FenceFacts> | undefined = lastFenceOf;
+export function fenceFacts(ledger: Ledger): readonly Fence<FenceFacts>[] {
+  return fenceRecords(ledger);
+}
+
+export function readFenceFacts(ledger: Ledger, id: string): FenceFacts | undefined {
+  return readFence(ledger, id);
+}
+
+export function lastFenceFacts(ledger: Ledger, node: NodeId): Fence<FenceFacts> | undefined {
+  return lastFenceOf(ledger, node);
+}
 
 /** The texts of the node's last fence, for the message that explains a decision. */
 export function lastFenceTexts(ledger: Ledger, node: NodeId): Pick<FenceRecord, 'evidence' | 'lastError'> {
