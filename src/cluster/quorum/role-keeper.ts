@@ -58,9 +58,9 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
   const pair = config().nodes.length > 2 && { pair: pairIds };
   // The previous release lets only a cluster of two nodes become independent.
   const isOptional = config().quorum.witness?.optional === true && (!pair || deps.isUpgraded());
-  const { lastVote, mayBeFollowed } = witnessRole(agreement.ledger);
+  const initial = witnessRole(agreement.ledger);
   /** Whether an absent node without a vote may have stored that a voter is independent. */
-  let mayHaveGranted = lastVote === undefined || mayBeFollowed === true;
+  let mayHaveGranted = !initial.lastVote || initial.mayBeFollowed || initial.independent !== undefined;
   /** Since when both nodes have stored the neutral record, in monotonic ms. */
   let neutralSince: Millis | undefined;
   let votedAt = clock.now();
