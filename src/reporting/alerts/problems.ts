@@ -39,6 +39,7 @@ const LOCAL_WAITS = [
   'quorum.lost',
   'fence.loop-suspected',
   'fence.delayed',
+  'fence.failed',
   'leave.blocked',
   'leave.postponed',
 ] as const;
