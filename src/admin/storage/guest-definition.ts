@@ -1,5 +1,4 @@
 /** Generates the libvirt definition of a new guest with virt-install, for hardware that all of its nodes provide. */
-import { LIST_ADDRESSES, parseInterfaces } from '#src/base/interfaces.ts';
 import { find, readTree, textAt, type XmlNode } from '#src/base/xml/tree.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { Cpu } from '#src/libvirt/cpu-features.ts';
@@ -182,13 +181,11 @@ function cpuOption({ model, required, disabled }: Cpu): string {
 
 /** The bridges of libvirt and of container runtimes are private to each host. */
 async function commonBridge(nodes: readonly Node[]): Promise<string> {
-  const lists = await settled(
-    nodes.map(async (node) =>
-      parseInterfaces(await node.run(['ip', ...LIST_ADDRESSES]))
-        .filter(({ kind }) => kind === 'bridge')
-        .map(({ name }) => name),
-    ),
+  // The JSON of `ip -details` is invalid on some hosts with a tunnel.
+  const outputs = await settled(
+    nodes.map((node) => node.run(['ip', '-brief', 'link', 'show', 'type', 'bridge'])),
   );
+  const lists = outputs.map((output): readonly string[] => output.match(/^\S+/gm) ?? []);
   const common = (lists[0] ?? []).filter(
     (bridge) =>
       !/^(virbr|docker|podman|lx[cd]br|cni)/.test(bridge) && lists.every((list) => list.includes(bridge)),

@@ -45,6 +45,7 @@ export const SYSTEM_QUERIES: Programs = {
     ].map((name) => [name, () => '']),
   ),
   uname: () => 'x86_64\n',
+  ip: () => 'virbr0 DOWN\nbr0 UP\n',
   'ip address'({ world, host }) {
     const id = world.hosts.indexOf(host) + 1;
     return JSON.stringify([
