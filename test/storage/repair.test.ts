@@ -278,6 +278,19 @@ describe.each([8, 9] as const)('drbd resolve on DRBD %i', (drbdVersion) => {
     expect(network()).toBe('Connected');
   });
 
+  test('continues the resync when the link recovers after Ctrl-C', async () => {
+    const world = Object.assign(await populatedWorld(), { drbdVersion });
+    splitBrain(world);
+    const network = () => world.hosts[1].resources.get('web')?.network;
+    await interruptedResolve(world, () => {
+      if (network() === 'Connected') cutLink(world);
+      return !world.isLinkUp;
+    });
+    world.isLinkUp = true;
+    replicate(world);
+    expect(network()).toBe('Connected');
+  });
+
   test('cancels an interrupted request to discard the other copy', async () => {
     const world = Object.assign(await populatedWorld(), { drbdVersion });
     splitBrain(world, 'spare');

@@ -32,8 +32,8 @@ export interface Plan {
   readonly destroys?: string;
   /** Follows the error of a step, if the same arguments would not continue this plan. */
   readonly remedy?: (error: unknown) => Promise<string>;
-  /** A request that would take effect after an interrupted command has ended. `warning` is shown if `cancel` fails. */
-  readonly pending?: { readonly warning: string; cancel(cluster: Cluster): Promise<unknown> };
+  /** A request that would outlast an interrupted command. `cancel` returns the outcome. If it fails, `warning` is shown. */
+  readonly pending?: { readonly warning: string; cancel(cluster: Cluster): Promise<string> };
   /** Called after the last step. Further fields appear in the JSON output. */
   result(): { readonly ok: boolean; readonly message: string };
 }

@@ -104,6 +104,8 @@ function isAhead(copy: SplitCopy, other: SplitCopy): boolean {
   );
 }
 
+const isInconsistent = ({ status }: Copy): boolean => status?.disks.includes('Inconsistent') === true;
+
 function planDiscard(
   cluster: Cluster,
   name: string,
@@ -111,7 +113,7 @@ function planDiscard(
   lost: SplitCopy,
   snapshot: boolean,
 ): Plan {
-  if (kept.status?.disks.includes('Inconsistent'))
+  if (isInconsistent(kept))
     fail(`the copy on ${kept.name} is Inconsistent, so ${lost.name} has the only usable copy`);
   const [service] = lost.side.services;
   if (service !== undefined)
@@ -169,8 +171,11 @@ function planDiscard(
       async cancel(current) {
         const { copies } = requireResource(await surveyNodes(current), name);
         const copy = findNode(copies, lost.name) ?? fail(`${lost.name} is offline`);
-        // Once DRBD has connected, the changes are gone, and the resync must finish.
-        if (!isConnected(copy.status)) await cancelDiscard(copy, name);
+        // Once DRBD has connected, the changes are gone, and the resync must finish even if the link has failed since.
+        if (isConnected(copy.status) || (isInconsistent(copy) && !isInconsistent(lost)))
+          return `DRBD has already discarded the changes on ${lost.name}. The resync continues in the background.`;
+        await cancelDiscard(copy, name);
+        return `The discard was canceled, and ${lost.name} keeps its changes.`;
       },
     },
     result: success(`DRBD ${name} is in sync again, with the data of ${kept.name}${saved}`),

@@ -70,9 +70,10 @@ export function withStorage(
 
 async function cancel(client: ControlClient, pending: NonNullable<Plan['pending']>): Promise<void> {
   try {
-    await whenInterrupted(pending.warning, () =>
+    const outcome = await whenInterrupted(pending.warning, () =>
       withCluster(client, 'online', async (current) => pending.cancel(await current()), true),
     );
+    printError(outcome);
   } catch (error) {
     throw new CliError(`${errorMessage(error)}\n${pending.warning}`);
   }
