@@ -79,13 +79,6 @@ export class Membership {
     const peers = config.votes.nodes.map((node) => node.id).filter((id) => id !== self.id);
     this.#detector = new Detector(self, peers, config.links.length, config);
     this.echoing = createEchoing(this.#detector, delegate, ports.clock);
-    this.#missingDaemons = createMissingDaemons(config, this.#now, (id) => {
-      const { incarnation } = nodeRecord(this.agreement.ledger, id);
-      const isSameBoot =
-        nodeRecord(this.agreement.ledger, self.id).incarnation?.boot === self.incarnation.boot;
-      const wasRunning = incarnation && isSameBoot && delegate.isRecordedAlive?.({ id, incarnation });
-      return wasRunning ? incarnation.boot : undefined;
-    });
     this.#verdicts = createVerdicts({
       ...config,
       detector: this.#detector,
@@ -201,6 +194,13 @@ export class Membership {
       overtaken: () => this.#proposing.overtaken(),
       clock,
       log,
+    });
+    this.#missingDaemons = createMissingDaemons(config, clock, this.#stallCheck.observedTime, (id) => {
+      const { incarnation } = nodeRecord(this.agreement.ledger, id);
+      const isSameBoot =
+        nodeRecord(this.agreement.ledger, self.id).incarnation?.boot === self.incarnation.boot;
+      const wasRunning = incarnation && isSameBoot && delegate.isRecordedAlive?.({ id, incarnation });
+      return wasRunning ? incarnation.boot : undefined;
     });
     const own = { self, detector: this.#detector, agreement: () => this.agreement, clock };
     this.#reminding = createReminding({ ...config, ...own, request });

@@ -1,9 +1,10 @@
 /**
  * Detects that a peer has lost only its daemon, so that its services presumably still work. The evidence is a request from
  * its keeper, or its kernel's reports of a closed port. Those reports do not identify the boot, so they count only if the
- * host has not been silent for a deadtime. The result can delay a fence, but proves nothing.
+ * host has not been silent for a deadtime. A stall of this daemon is not such a silence. The result can delay a fence, but
+ * proves nothing.
  */
-import type { Millis } from '#src/base/ports.ts';
+import type { Clock, Millis } from '#src/base/ports.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
 import { MISSED_KEEPALIVES } from './peer-machine.ts';
 import type { NodeId } from './types.ts';
@@ -36,6 +37,8 @@ export function createMissingDaemons(
     initdead,
     links,
   }: Readonly<Record<'keepalive' | 'deadtime' | 'initdead', Millis>> & { readonly links: readonly unknown[] },
+  clock: Clock,
+  /** See StallCheck.observedTime. */
   now: () => Millis,
   /** The peer's boot, if it was running when this host last had a daemon. */
   inheritedBoot: (peer: NodeId) => string | undefined,
@@ -71,7 +74,7 @@ export function createMissingDaemons(
       const before = current(sender)?.boot === boot ? current(sender) : undefined;
       // A daemon that keeps crashing may restart too quickly for a report of a closed port.
       const hasRestarted = before !== undefined && daemons.get(sender)?.last.incarnation.count !== count;
-      daemons.set(sender, { last, heardAt: now() });
+      daemons.set(sender, { last, heardAt: clock.now() });
       if (last.state !== 'leaving' || last.view !== undefined) leavingAlone.delete(sender);
       else if (!leavingAlone.has(sender)) leavingAlone.set(sender, now());
       const cannotRejoin = unwritable === true && includes(sender, boot);
@@ -85,7 +88,9 @@ export function createMissingDaemons(
     keeperHeard(peer, boot) {
       keepers.set(peer, boot);
       // A keeper also sends requests next to a daemon that receives nothing, and is about to stop its services.
-      const hasDaemon = now() - (daemons.get(peer)?.heardAt ?? -Infinity) < MISSED_KEEPALIVES * keepalive;
+      // This uses the real time, so that a request that was queued during a stall delays the fence immediately.
+      const hasDaemon =
+        clock.now() - (daemons.get(peer)?.heardAt ?? -Infinity) < MISSED_KEEPALIVES * keepalive;
       if (!hasDaemon || includes(peer, boot)) missing(peer, boot);
     },
     responded: (peer, link) => void respondedAt.set(`${peer} ${link}`, now()),

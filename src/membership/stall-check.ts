@@ -43,6 +43,8 @@ export interface StallCheck {
   readonly since: Millis | undefined;
   /** When the last stall was detected, in monotonic ms. This node may have missed transient events before then. */
   readonly last: Millis | undefined;
+  /** A clock that stops while this daemon stalls, because a peer's silence cannot be observed then. */
+  observedTime(): Millis;
 }
 
 export function createStallCheck(deps: StallCheckDeps): StallCheck {
@@ -50,10 +52,13 @@ export function createStallCheck(deps: StallCheckDeps): StallCheck {
   let turnedAt: Millis | undefined;
   let last: Millis | undefined;
   let doubt: { readonly since: Millis; readonly over: Promise<void> } | undefined;
+  let stalledTotal: Millis = 0;
+  const overdue = (now: Millis): Millis => Math.max(0, now - (turnedAt ?? now) - keepalive);
 
   function detectStall(): void {
     const now = clock.now();
-    const stalledMs = turnedAt === undefined ? 0 : now - turnedAt - keepalive;
+    const stalledMs = overdue(now);
+    stalledTotal += stalledMs;
     turnedAt = turnedAt === undefined ? undefined : Math.max(turnedAt, now);
     if (stalledMs <= deadtime) return;
     last = now;
@@ -126,6 +131,10 @@ export function createStallCheck(deps: StallCheckDeps): StallCheck {
       return includesMember(view.members, from)
         ? { type: 'done' }
         : refused('the sender is not a member of that view');
+    },
+    observedTime() {
+      const now = clock.now();
+      return now - stalledTotal - overdue(now);
     },
     get last() {
       return last;

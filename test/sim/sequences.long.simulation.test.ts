@@ -87,6 +87,7 @@ const SITUATIONS: readonly (readonly [string, readonly string[]])[] = [
   ],
   ['recommended 102000511 feeder:2 +48.4 data-hangs:1 +14.6 migrate:1 +0.2 daemon-hangs:1', ['no-proof']],
   ['no-witness 7 daemon-hangs:1', ['no-keeper']],
+  ['pdu 130000018 daemon:1 reboot:1 +1.8 daemon-hangs:2/69', []],
   ['recommended 1 witness/60 cords:1', ['isolated-host']],
   ['recommended 1 cable +15 cords:1', ['no-proof']],
   ['recommended 1 witness +40 cords:1', ['no-proof']],

@@ -67,6 +67,31 @@ describe.each([
     await pair.takesOver();
   });
 
+  test.each([
+    ['before', 2_000],
+    ['during', -2_000],
+  ])('keeps its guest if it loses the daemon %s a stall of its peer', async (_, lead) => {
+    const pair = await started(wiring);
+    const [lose, stall] = [
+      () => pair.world.host(2).killDaemon(),
+      () => pair.world.host(1).stopDaemon(20_000),
+    ];
+    (lead > 0 ? lose : stall)();
+    await pair.run(Math.abs(lead));
+    (lead > 0 ? stall : lose)();
+    await pair.run(90_000);
+    await pair.rejoinsUnharmed();
+  });
+
+  test('is fenced if it loses power during a stall of its peer', async () => {
+    const pair = await started(wiring);
+    await pair.loseDaemon();
+    pair.world.host(1).stopDaemon(20_000);
+    await pair.run(2_000);
+    pair.world.host(2).powerOff();
+    await pair.takesOver();
+  });
+
   test('is fenced once DRBD has stayed disconnected, but not for a short interruption', async () => {
     const pair = await started(wiring);
     await pair.loseDaemon();
