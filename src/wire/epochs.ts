@@ -98,7 +98,7 @@ export function bootBytes(text: string): Uint8Array {
 export function bootText(bytes: Uint8Array): string {
   const key = start(bytes);
   const known = textOf.get(key);
-  if (known !== undefined && isSame(known.bytes, bytes)) return known.text;
+  if (known !== undefined && Buffer.compare(known.bytes, bytes) === 0) return known.text;
   const text = Buffer.from(bytes).toString('hex');
   if (textOf.size >= LIMIT) textOf.clear();
   textOf.set(key, { bytes: Uint8Array.from(bytes), text });
@@ -108,12 +108,6 @@ export function bootText(bytes: Uint8Array): string {
 function start(bytes: Uint8Array): number {
   const at = (place: number): number => bytes[place] ?? 0;
   return (at(0) << 24) | (at(1) << 16) | (at(2) << 8) | at(3);
-}
-
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  if (a.length !== b.length) return false;
-  for (let place = 0; place < a.length; place++) if (a[place] !== b[place]) return false;
-  return true;
 }
 
 /** Returns undefined for malformed input, for which protobufjs throws Error, RangeError or TypeError. */

@@ -7,19 +7,33 @@ import type { PartReport, ServiceReport } from './types.ts';
 export class UnknownValue extends WireError {}
 
 /** Returns the value if it is allowed, and throws UnknownValue otherwise. */
-export function oneOf<T extends string>(allowed: readonly T[], value: string | null | undefined): T {
+export function oneOf<T extends string>(allowed: readonly T[], value: string): T {
   const known = allowed.find((one) => one === value);
-  if (known === undefined) throw new UnknownValue(`unknown value ${value ?? ''}`);
+  if (known === undefined) throw new UnknownValue(`unknown value ${value}`);
   return known;
+}
+
+/** The flags that are set. The others are omitted. */
+export function setFlags<Flag extends string>(
+  message: Readonly<Partial<Record<NoInfer<Flag>, boolean>>>,
+  flags: readonly Flag[],
+): Partial<Record<Flag, true>> {
+  const set: Partial<Record<Flag, true>> = {};
+  for (const flag of flags) if (message[flag] === true) set[flag] = true;
+  return set;
+}
+
+export function writePart({ resource, state, why }: PartReport): proto.Part {
+  return { resource, state, reason: why };
 }
 
 export function readPart({ resource, state, reason }: proto.Part): PartReport {
   // An unknown state does not prove that the resource has stopped.
   const known = state === 'stopped' || state === 'retried' ? state : 'may-run';
-  return { resource: resource ?? '', state: known, why: reason ?? '' };
+  return { resource, state: known, why: reason };
 }
 
-export function readState(state: string | null | undefined): ServiceReport['state'] {
+export function readState(state: string): ServiceReport['state'] {
   // An unknown state does not prove that the service has stopped.
   return state === 'stopped' || state === 'running' ? state : 'may-run';
 }
@@ -28,23 +42,10 @@ export function readState(state: string | null | undefined): ServiceReport['stat
  * A command to a member. `stop-changed` and `start-changed` stop and start the resources of a running service that the
  * current configuration changes. `release` stops managing the service. `lend` lets another node share its disks.
  */
-export type Operation =
-  | 'start'
-  | 'stop'
-  | 'probe'
-  | 'stop-changed'
-  | 'start-changed'
-  | 'release'
-  | 'convalesce'
-  | 'lend'
-  | 'prepare'
-  | 'migrate'
-  | 'resume'
-  | 'keep-paused'
-  | 'pause';
+export type Operation = keyof typeof OPERATION_NAMES;
 
 /** Frames keep the operation names of the first release. */
-const OPERATION_NAMES: Readonly<Record<Operation, string>> = {
+const OPERATION_NAMES = {
   start: 'start',
   stop: 'stop',
   probe: 'settle',
@@ -58,14 +59,14 @@ const OPERATION_NAMES: Readonly<Record<Operation, string>> = {
   resume: 'resume',
   'keep-paused': 'keep-paused',
   pause: 'pause',
-};
+} as const;
 
 export function writeOperation(operation: Operation): string {
   return OPERATION_NAMES[operation];
 }
 
-export function readOperation(name: string | null | undefined): Operation {
+export function readOperation(name: string): Operation {
   const found = Object.entries(OPERATION_NAMES).find(([, released]) => released === name)?.[0];
-  if (found === undefined) throw new UnknownValue(`unknown operation ${name ?? ''}`);
+  if (found === undefined) throw new UnknownValue(`unknown operation ${name}`);
   return found as Operation;
 }

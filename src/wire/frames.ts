@@ -13,10 +13,28 @@ import {
   writeRecord,
 } from './epochs.ts';
 import type { Operation } from './frame-types.ts';
-import { oneOf, readOperation, readPart, readState, UnknownValue, writeOperation } from './frame-types.ts';
+import {
+  oneOf,
+  readOperation,
+  readPart,
+  readState,
+  setFlags,
+  UnknownValue,
+  writeOperation,
+  writePart,
+} from './frame-types.ts';
 import type * as proto from './message-types.d.ts';
 import { picket } from './messages.ts';
-import type { Epoch, Incarnation, LedgerRecord, Member, NodeId, PartReport, ServiceReport } from './types.ts';
+import type {
+  Epoch,
+  Incarnation,
+  LedgerRecord,
+  Member,
+  NodeId,
+  PartReport,
+  ServiceReport,
+  Stamp,
+} from './types.ts';
 
 /** A fencing step: `off` until the node is confirmed off, then `power-on` after that has been recorded. */
 export type FenceStep = 'off' | 'power-on';
@@ -195,207 +213,139 @@ export function decodeFrame(bytes: Uint8Array): Frame | undefined {
       sender: wire.sender,
       from: readIncarnation(wire.from),
       to: wire.to ? readIncarnation(wire.to) : undefined,
-      body: knownBody(wire),
+      body: knownBody(wire, wire.body),
     };
   });
 }
 
 function writeBody(body: Frame['body']): object {
-  switch (body.type) {
-    case 'hello':
-      return body;
-    case 'unknown':
-      return {};
-    case 'forward':
-    case 'forwarded':
-    case 'done':
-    case 'refused':
-    case 'restarting':
-      return body;
-    case 'propose':
-      return { epoch: writeEpoch(body.epoch), members: body.members.map(writeMember) };
-    case 'install':
-      return {
-        epoch: writeEpoch(body.epoch),
-        members: body.members.map(writeMember),
-        ledger: body.ledger.map(writeRecord),
-      };
-    case 'accept':
-      return {
-        ...body,
-        epoch: writeEpoch(body.epoch),
-        known: body.known.map(writeMember),
-        view: body.view === undefined ? null : writeEpoch(body.view),
-        ledger: body.ledger.map(writeRecord),
-      };
-    case 'replicate':
-      return { ...body, epoch: writeEpoch(body.epoch), changes: body.changes.map(writeRecord) };
-    case 'report': {
-      const parts = body.partial?.map(({ resource, state, why }) => ({ resource, state, reason: why }));
-      const partial = parts === undefined ? {} : { runs: true, partial: parts };
-      return { ...body, epoch: writeEpoch(body.epoch), ...partial };
-    }
-    case 'perform':
-      return { ...body, epoch: writeEpoch(body.epoch), operation: writeOperation(body.operation) };
-    case 'silent':
-      return { ...body, epoch: writeEpoch(body.epoch), ms: Math.floor(body.ms) };
-    case 'activate':
-    case 'installed':
-    case 'replicated':
-    case 'performed':
-    case 'confirm':
-    case 'configure':
-    case 'fence':
-    case 'fenced':
-    case 'silence':
-      return { ...body, epoch: writeEpoch(body.epoch) };
-  }
+  if (!('epoch' in body)) return body;
+  return {
+    ...body,
+    epoch: writeEpoch(body.epoch),
+    ...('members' in body && { members: body.members.map(writeMember) }),
+    ...('ledger' in body && { ledger: body.ledger.map(writeRecord) }),
+    ...(body.type === 'accept' && {
+      known: body.known.map(writeMember),
+      view: body.view && writeEpoch(body.view),
+    }),
+    ...(body.type === 'replicate' && { changes: body.changes.map(writeRecord) }),
+    ...(body.type === 'report' && body.partial && { runs: true, partial: body.partial.map(writePart) }),
+    ...(body.type === 'perform' && { operation: writeOperation(body.operation) }),
+    ...(body.type === 'silent' && { ms: Math.floor(body.ms) }),
+  };
 }
 
-function knownBody(wire: proto.Frame): Frame['body'] {
+type BodyType = NonNullable<proto.Frame['body']>;
+type Bodies = { readonly [Type in BodyType]: NonNullable<proto.Frame[Type]> };
+type Readers = {
+  readonly [Type in BodyType]: (wire: Bodies[Type]) => Omit<Extract<Frame['body'], { type: Type }>, 'type'>;
+};
+
+const PERFORMED_FLAGS = [
+  'migrating',
+  'movedAway',
+  'stillRuns',
+  'leftRunning',
+  'diskInUse',
+  'active',
+  'partlyRuns',
+  'unresponsive',
+] as const;
+
+const READERS: Readers = {
+  hello: (wire) => pick(wire, 'cluster', 'version'),
+  propose: (wire) => ({ ...withEpoch(wire), members: wire.members.map(readMember) }),
+  accept: (wire) => ({
+    ...withEpoch(wire),
+    known: wire.known.map(readMember),
+    view: wire.view ? readEpoch(wire.view) : undefined,
+    ledger: wire.ledger.map(readRecord),
+    services: wire.services.map(({ service, state, reason }) => ({
+      service,
+      state: readState(state),
+      reason,
+    })),
+  }),
+  install: (wire) => ({ ...READERS.propose(wire), ledger: wire.ledger.map(readRecord) }),
+  installed: withEpoch,
+  activate: withEpoch,
+  replicate: (wire) => ({ ...withVersion(wire), changes: wire.changes.map(readRecord) }),
+  replicated: withVersion,
+  perform: (wire) => ({
+    ...withVersion(wire),
+    service: wire.service,
+    operation: readOperation(wire.operation),
+    ...(wire.target > 0 && { target: wire.target }),
+  }),
+  performed: (wire) => ({
+    ...withEpoch(wire, 'ok', 'reason'),
+    state: readState(wire.state),
+    ...((wire.handover === 'running' || wire.handover === 'paused') && { handover: wire.handover }),
+    ...(wire.pausedFor > 0 && { pausedFor: wire.pausedFor }),
+    ...setFlags(wire, PERFORMED_FLAGS),
+  }),
+  report: (wire) => ({
+    ...withEpoch(wire, 'service', 'resource', 'reason'),
+    ...setFlags(wire, ['poweredOff']),
+    ...(wire.runs && { partial: wire.partial.map(readPart) }),
+  }),
+  done: () => ({}),
+  refused: (wire) => ({
+    reason: wire.reason,
+    promised: readNumber(wire.promised),
+    ...setFlags(wire, ['unable']),
+  }),
+  forward: (wire) => pick(wire, 'command', 'argument'),
+  forwarded: (wire) => pick(wire, 'result'),
+  confirm: withEpoch,
+  silence: (wire) => withEpoch(wire, 'node'),
+  silent: (wire) => ({ ...withEpoch(wire), ms: readNumber(wire.ms) }),
+  restarting: () => ({}),
+  configure: (wire) => withEpoch(wire, 'step', 'argument'),
+  fence: (wire) => ({
+    ...withVersion(wire),
+    ...pick(wire, 'id', 'node', 'method'),
+    step: oneOf(['off', 'power-on'], wire.step),
+    action: oneOf(['configured', 'off', 'reboot'], wire.action),
+  }),
+  fenced: (wire) =>
+    withEpoch(
+      wire,
+      'ok',
+      'reason',
+      'device',
+      'method',
+      'evidence',
+      'verified',
+      'powerOn',
+      'agentMs',
+      'shotMs',
+    ),
+};
+
+function knownBody<Type extends BodyType>(wire: proto.Frame, type: Type | undefined): Frame['body'] {
+  if (type === undefined) return { type: 'unknown' };
   try {
-    return readBody(wire);
+    return { type, ...READERS[type](wire[type] as Bodies[Type]) } as Frame['body'];
   } catch (error) {
     if (error instanceof UnknownValue) return { type: 'unknown' };
     throw error;
   }
 }
 
-function readBody(wire: proto.Frame): Frame['body'] {
-  if (wire.hello) {
-    const { cluster, version } = wire.hello;
-    return { type: 'hello', cluster: cluster ?? '', version: version ?? '' };
-  }
-  if (wire.propose) {
-    const members = (wire.propose.members ?? []).map(readMember);
-    return { type: 'propose', epoch: readEpoch(wire.propose.epoch), members };
-  }
-  if (wire.accept) {
-    return {
-      type: 'accept',
-      epoch: readEpoch(wire.accept.epoch),
-      known: (wire.accept.known ?? []).map(readMember),
-      view: wire.accept.view ? readEpoch(wire.accept.view) : undefined,
-      ledger: (wire.accept.ledger ?? []).map(readRecord),
-      services: (wire.accept.services ?? []).map((report) => ({
-        service: report.service ?? '',
-        state: readState(report.state),
-        reason: report.reason ?? '',
-      })),
-    };
-  }
-  if (wire.install) {
-    return {
-      type: 'install',
-      epoch: readEpoch(wire.install.epoch),
-      members: (wire.install.members ?? []).map(readMember),
-      ledger: (wire.install.ledger ?? []).map(readRecord),
-    };
-  }
-  if (wire.installed) return { type: 'installed', epoch: readEpoch(wire.installed.epoch) };
-  if (wire.activate) return { type: 'activate', epoch: readEpoch(wire.activate.epoch) };
-  if (wire.replicate) {
-    return {
-      type: 'replicate',
-      epoch: readEpoch(wire.replicate.epoch),
-      version: readNumber(wire.replicate.version),
-      changes: (wire.replicate.changes ?? []).map(readRecord),
-    };
-  }
-  if (wire.replicated) {
-    const { epoch, version } = wire.replicated;
-    return { type: 'replicated', epoch: readEpoch(epoch), version: readNumber(version) };
-  }
-  if (wire.perform) {
-    return {
-      type: 'perform',
-      epoch: readEpoch(wire.perform.epoch),
-      version: readNumber(wire.perform.version),
-      service: wire.perform.service ?? '',
-      operation: readOperation(wire.perform.operation),
-      ...(wire.perform.target ? { target: readNumber(wire.perform.target) } : {}),
-    };
-  }
-  if (wire.performed) {
-    const { handover } = wire.performed;
-    return {
-      type: 'performed',
-      epoch: readEpoch(wire.performed.epoch),
-      ok: wire.performed.ok ?? false,
-      reason: wire.performed.reason ?? '',
-      state: readState(wire.performed.state),
-      ...(wire.performed.migrating && { migrating: true }),
-      ...((handover === 'running' || handover === 'paused') && { handover }),
-      ...(wire.performed.pausedFor ? { pausedFor: wire.performed.pausedFor } : {}),
-      ...(wire.performed.movedAway && { movedAway: true }),
-      ...(wire.performed.stillRuns && { stillRuns: true }),
-      ...(wire.performed.leftRunning && { leftRunning: true }),
-      ...(wire.performed.diskInUse && { diskInUse: true }),
-      ...(wire.performed.active && { active: true }),
-      ...(wire.performed.partlyRuns && { partlyRuns: true }),
-      ...(wire.performed.unresponsive && { unresponsive: true }),
-    };
-  }
-  if (wire.report) {
-    const report = {
-      type: 'report',
-      epoch: readEpoch(wire.report.epoch),
-      service: wire.report.service ?? '',
-      resource: wire.report.resource ?? '',
-      reason: wire.report.reason ?? '',
-      ...(wire.report.poweredOff && { poweredOff: true as const }),
-    } as const;
-    return wire.report.runs ? { ...report, partial: (wire.report.partial ?? []).map(readPart) } : report;
-  }
-  if (wire.done) return { type: 'done' };
-  if (wire.refused) {
-    const { reason, promised, unable } = wire.refused;
-    const refused = { type: 'refused', reason: reason ?? '', promised: readNumber(promised) } as const;
-    return unable ? { ...refused, unable } : refused;
-  }
-  if (wire.forward) {
-    return { type: 'forward', command: wire.forward.command ?? '', argument: wire.forward.argument ?? '' };
-  }
-  if (wire.forwarded) return { type: 'forwarded', result: wire.forwarded.result ?? '' };
-  if (wire.confirm) return { type: 'confirm', epoch: readEpoch(wire.confirm.epoch) };
-  if (wire.silence)
-    return { type: 'silence', epoch: readEpoch(wire.silence.epoch), node: wire.silence.node ?? 0 };
-  if (wire.silent)
-    return { type: 'silent', epoch: readEpoch(wire.silent.epoch), ms: readNumber(wire.silent.ms) };
-  if (wire.restarting) return { type: 'restarting' };
-  if (wire.configure) {
-    const { epoch, step, argument } = wire.configure;
-    return { type: 'configure', epoch: readEpoch(epoch), step: step ?? '', argument: argument ?? '' };
-  }
-  if (wire.fence) {
-    const { epoch, version, id, node, step, action, method } = wire.fence;
-    return {
-      type: 'fence',
-      epoch: readEpoch(epoch),
-      version: readNumber(version),
-      id: id ?? '',
-      node: node ?? 0,
-      step: oneOf(['off', 'power-on'], step),
-      action: oneOf(['configured', 'off', 'reboot'], action),
-      method: method ?? '',
-    };
-  }
-  if (wire.fenced) return readFenced(wire.fenced);
-  throw new UnknownValue('frame with an unknown body');
+/** A decoded message inherits its default values, so a spread would omit them. */
+function pick<Wire, Field extends keyof Wire>(wire: Wire, ...fields: readonly Field[]): Pick<Wire, Field> {
+  return Object.fromEntries(fields.map((field) => [field, wire[field]])) as Pick<Wire, Field>;
 }
 
-function readFenced(wire: proto.Fenced): Extract<Reply, { type: 'fenced' }> {
-  return {
-    type: 'fenced',
-    epoch: readEpoch(wire.epoch),
-    ok: wire.ok ?? false,
-    reason: wire.reason ?? '',
-    device: wire.device ?? '',
-    method: wire.method ?? '',
-    evidence: wire.evidence ?? '',
-    verified: wire.verified ?? false,
-    powerOn: wire.powerOn ?? false,
-    agentMs: wire.agentMs ?? 0,
-    shotMs: wire.shotMs ?? 0,
-  };
+function withEpoch<Wire extends proto.Confirm, Field extends keyof Wire = never>(
+  wire: Wire,
+  ...fields: readonly Field[]
+): Pick<Wire, Field> & { readonly epoch: Epoch } {
+  return { ...pick(wire, ...fields), epoch: readEpoch(wire.epoch) };
+}
+
+function withVersion(wire: proto.Replicated): Stamp {
+  return { epoch: readEpoch(wire.epoch), version: readNumber(wire.version) };
 }

@@ -9,6 +9,7 @@ import {
   writeEpoch,
   writeIncarnation,
 } from './epochs.ts';
+import { setFlags } from './frame-types.ts';
 import type * as proto from './message-types.d.ts';
 import { picket } from './messages.ts';
 import type { BlockedLink, Carrier, Echo, Heartbeat, HeartbeatState, RaceTerms } from './types.ts';
@@ -16,6 +17,15 @@ import type { BlockedLink, Carrier, Echo, Heartbeat, HeartbeatState, RaceTerms }
 const STATES: readonly HeartbeatState[] = ['joining', 'member', 'leaving', 'left', 'restarting'];
 const CARRIERS: readonly Carrier[] = ['unknown', 'up', 'down'];
 
+const FLAGS = [
+  'diskFull',
+  'unwritable',
+  'servesNothing',
+  'toLeave',
+  'feedsBmc',
+  'lacksWitness',
+  'contained',
+] as const;
 /** The maximum length of `unstored`, because a heartbeat must fit in one packet. */
 const MAX_REASON_LENGTH = 200;
 const MAX_VERSION_LENGTH = 20;
@@ -52,14 +62,8 @@ export function encodeHeartbeat(heartbeat: Heartbeat): Uint8Array {
     mtus: [...(heartbeat.mtus ?? [])],
     ...(heartbeat.padding !== undefined && { padding: new Uint8Array(heartbeat.padding) }),
     unstored: (heartbeat.unstored ?? '').slice(0, MAX_REASON_LENGTH),
-    ...(heartbeat.diskFull === true && { diskFull: true }),
-    ...(heartbeat.unwritable === true && { unwritable: true }),
-    ...(heartbeat.servesNothing === true && { servesNothing: true }),
-    ...(heartbeat.toLeave === true && { toLeave: true }),
-    ...(heartbeat.feedsBmc === true && { feedsBmc: true }),
+    ...setFlags(heartbeat, FLAGS),
     ...(heartbeat.unfedLimit !== undefined && { unfedLimitMs: Math.ceil(heartbeat.unfedLimit) }),
-    ...(heartbeat.lacksWitness === true && { lacksWitness: true }),
-    ...(heartbeat.contained === true && { contained: true }),
     ...(heartbeat.disksDown && { disksDown: true, disksUp: [...heartbeat.disksDown.except] }),
     ...(heartbeat.version !== undefined && { version: heartbeat.version.slice(0, MAX_VERSION_LENGTH) }),
     ...(heartbeat.commit !== undefined && { commit: heartbeat.commit.slice(0, MAX_VERSION_LENGTH) }),
@@ -111,14 +115,8 @@ function read(wire: proto.Heartbeat): Heartbeat {
     ...(wire.mtus.length > 0 && { mtus: wire.mtus }),
     ...(wire.padding.length > 0 && { padding: wire.padding.length }),
     ...(wire.unstored !== '' && { unstored: wire.unstored }),
-    ...(wire.diskFull && { diskFull: true }),
-    ...(wire.unwritable && { unwritable: true }),
-    ...(wire.servesNothing && { servesNothing: true }),
-    ...(wire.toLeave && { toLeave: true }),
-    ...(wire.feedsBmc && { feedsBmc: true }),
+    ...setFlags(wire, FLAGS),
     ...(wire.unfedLimitMs > 0 && { unfedLimit: wire.unfedLimitMs }),
-    ...(wire.lacksWitness && { lacksWitness: true }),
-    ...(wire.contained && { contained: true }),
     ...(wire.disksDown && { disksDown: { except: wire.disksUp } }),
     ...(wire.version !== '' && { version: wire.version }),
     ...(wire.commit !== '' && { commit: wire.commit }),
@@ -132,36 +130,36 @@ function read(wire: proto.Heartbeat): Heartbeat {
 
 function readRaceTerms(wire: proto.RaceTerms): RaceTerms {
   return {
-    keepalive: wire.keepaliveMs ?? 0,
-    warntime: wire.warntimeMs ?? 0,
-    deadtime: wire.deadtimeMs ?? 0,
-    fastDeath: wire.fastDeath === true,
+    keepalive: wire.keepaliveMs,
+    warntime: wire.warntimeMs,
+    deadtime: wire.deadtimeMs,
+    fastDeath: wire.fastDeath,
     fenceDelay: wire.fenceDelayMs ?? 'auto',
-    asksPings: wire.asksPings === true,
-    twoNode: wire.twoNode === true,
+    asksPings: wire.asksPings,
+    twoNode: wire.twoNode,
   };
 }
 
 function readBlocked({ node, link, result, udp }: proto.BlockedLink): BlockedLink {
-  return { node: node ?? 0, link: link ?? 0, result: BLOCKED[result ?? 0] ?? 'rejected', udp: udp === true };
+  return { node, link, result: BLOCKED[result] ?? 'rejected', udp };
 }
 
 function readEcho(wire: proto.Echo): Echo {
   // This avoids copies because every heartbeat contains one echo per peer.
   const echo: { -readonly [Field in keyof Echo]: Echo[Field] } = {
-    node: wire.node ?? 0,
+    node: wire.node,
     incarnation: readIncarnation(wire.incarnation),
     sequence: readNumber(wire.sequence),
   };
-  if (wire.up !== null && wire.up !== undefined) echo.up = wire.up;
-  if (wire.keptUs !== undefined && wire.keptUs !== null && wire.keptUs > 0) echo.keptUs = wire.keptUs;
+  if (wire.up !== null) echo.up = wire.up;
+  if (wire.keptUs > 0) echo.keptUs = wire.keptUs;
   const padded = readNumber(wire.padded);
   if (padded > 0) echo.padded = padded;
-  if (wire.heardOn !== undefined && wire.heardOn !== null && wire.heardOn > 0) echo.heardOn = wire.heardOn;
-  if (wire.off === true) echo.off = 'incarnation';
-  else if (wire.bootOff === true) echo.off = 'boot';
-  else if (wire.idle === true) echo.off = 'idle';
-  else if (wire.earlierIdle === true) echo.off = 'earlier-idle';
-  else if (wire.earlierOff === true) echo.off = 'earlier';
+  if (wire.heardOn > 0) echo.heardOn = wire.heardOn;
+  if (wire.off) echo.off = 'incarnation';
+  else if (wire.bootOff) echo.off = 'boot';
+  else if (wire.idle) echo.off = 'idle';
+  else if (wire.earlierIdle) echo.off = 'earlier-idle';
+  else if (wire.earlierOff) echo.off = 'earlier';
   return echo;
 }
