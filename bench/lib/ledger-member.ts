@@ -67,6 +67,7 @@ async function measure(): Promise<void> {
   }
 }
 
+const votes = { nodes: IDS.map((node) => ({ id: node, votes: 1 })), expectedVotes: 1, twoNode: true };
 let measuring = false;
 const membership: Membership = new Membership({
   self: { id, incarnation: { boot: `${id}`.padStart(32, '0'), count: 1 } },
@@ -84,7 +85,7 @@ const membership: Membership = new Membership({
         peers: new Map(IDS.filter((peer) => peer !== id).map((peer) => [peer, address(peer)])),
       },
     ],
-    votes: { nodes: IDS.map((node) => ({ id: node, votes: 1 })), expectedVotes: 1, twoNode: true },
+    votes,
     startupFencing: false,
     configVersion: 1,
   },
@@ -105,6 +106,30 @@ const membership: Membership = new Membership({
     peerChanged() {},
     peerAnnouncementChanged() {},
     barred: () => undefined,
+    votes: () => votes,
+    quorate: () => true,
+    mayFenceAtStartUp: () => true,
+    hasPeerKeys: () => true,
+    votePromised: () => false,
+    isToBeFenced: () => false,
+    resumes: () => false,
+    toLeave: () => false,
+    awaitsFence: () => false,
+    hasStalledDisk: () => false,
+    servesNothing: () => false,
+    canReplace: () => false,
+    awaitsStart: () => false,
+    feedsBmc: () => false,
+    lacksWitness: () => false,
+    grantsLease: () => false,
+    isRecordedAlive: () => false,
+    unanswered: () => false,
+    disksDown: () => undefined,
+    raceTerms: () => undefined,
+    doubting: () => undefined,
+    recordedOff: () => undefined,
+    heard: () => undefined,
+    keeperGrantedAt: () => -Infinity,
   },
   ports: {
     clock: createClock(),

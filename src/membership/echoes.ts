@@ -33,7 +33,7 @@ export function createEchoing(
   function echoes(link: number, now: Millis): readonly Echo[] {
     return detector
       .echoes(link, now)
-      .filter(({ node, incarnation }) => delegate.unanswered?.({ id: node, incarnation }) !== true);
+      .filter(({ node, incarnation }) => !delegate.unanswered({ id: node, incarnation }));
   }
 
   return {
@@ -44,7 +44,7 @@ export function createEchoing(
         lastEchoed.set(key, Math.max(lastEchoed.get(key) ?? began, arrivalTime(echo, now)));
       }
       return outgoing.map((echo) => {
-        const off = delegate.recordedOff?.({ id: echo.node, incarnation: echo.incarnation });
+        const off = delegate.recordedOff({ id: echo.node, incarnation: echo.incarnation });
         return off === undefined ? echo : { ...echo, off };
       });
     },
@@ -57,7 +57,7 @@ export function createEchoing(
         .flatMap((_, link) => echoes(link, now))
         .filter(({ node, incarnation }) => node === peer && incarnation.boot === boot)
         .map((echo) => arrivalTime(echo, now));
-      const kept = delegate.keeperGrantedAt?.(peer) ?? began;
+      const kept = delegate.keeperGrantedAt(peer);
       return now - Math.max(began, kept, lastEchoed.get(keyOf(peer, boot)) ?? began, ...due);
     },
   };

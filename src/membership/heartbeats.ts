@@ -9,7 +9,7 @@ import {
 } from '#src/base/ports.ts';
 import { COMMON_ID } from '#src/config/key-file.ts';
 import { createBinding } from '#src/wire/binding.ts';
-import { decodeHeartbeat, encodeHeartbeat } from '#src/wire/heartbeat-codec.ts';
+import { type decodeHeartbeat, encodeHeartbeat } from '#src/wire/heartbeat-codec.ts';
 import { isOfLaterFormat, keyIdOf, SEAL_BYTES, type Sealer } from '#src/wire/seal.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
 import { sameIncarnation } from './epoch.ts';
@@ -35,16 +35,15 @@ export interface HeartbeatExchangeDeps extends Pick<Host, 'datagrams' | 'clock' 
   /** Local stalls longer than this are recorded. */
   readonly warntime: Millis;
   readonly sealer: Sealer;
-  /** Default: decodeHeartbeat. */
-  readonly readHeartbeat?: typeof decodeHeartbeat;
+  readonly readHeartbeat: typeof decodeHeartbeat;
   readonly compose: (link: number, sequence: number, health: Health) => Heartbeat;
   readonly turned: () => void;
   readonly sent: (sequence: number, at: Millis) => void;
   readonly refused: (peer: NodeId, link: number) => void;
   /** Processes an authenticated heartbeat and returns whether it was accepted. */
   readonly heard: (heartbeat: Heartbeat, link: number, at: Millis) => boolean;
-  readonly answerKeeper?: LeaseGrants;
-  readonly keeperHeard?: (peer: NodeId, link: number) => void;
+  readonly answerKeeper: LeaseGrants;
+  readonly keeperHeard: (peer: NodeId, link: number) => void;
   /** Called when that link to the peer appears to drop large packets. */
   readonly narrowed: (peer: NodeId, link: number) => void;
 }
@@ -179,11 +178,11 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
   function receive(packet: Uint8Array, from: Address, link: number): void {
     counts.received++;
     const plain = deps.sealer.open(packet);
-    const heard = plain === undefined ? undefined : (deps.readHeartbeat ?? decodeHeartbeat)(plain);
+    const heard = plain === undefined ? undefined : deps.readHeartbeat(plain);
     if (heard === undefined) {
-      if (deps.answerKeeper?.(packet, (reply) => sockets.get(link)?.send(reply, from, true))) {
+      if (deps.answerKeeper(packet, (reply) => sockets.get(link)?.send(reply, from, true))) {
         for (const [peer, { host }] of links[link]?.peers ?? [])
-          if (host === from.host) deps.keeperHeard?.(peer, link);
+          if (host === from.host) deps.keeperHeard(peer, link);
         return;
       }
       counts.refused++;
@@ -204,22 +203,14 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
     return deps.sealer.sealedWith(packet) === undefined ? 'other-key' : 'other-name';
   }
 
-  function warn(about: string, fields: Readonly<Record<string, unknown>>, message: string): void {
-    const now = clock.now();
-    if (now - (warned.get(about) ?? -Infinity) < WARN_GAP_MS) return;
-    warned.set(about, now);
-    log.warn(fields, message);
-  }
-
   function failed(link: HeartbeatLink, error: HostError): void {
     const { code, message } = error;
     failedSends++;
     counts.failed++;
-    warn(
-      `failed ${link.name} ${code}`,
-      { link: link.name, code, error: message },
-      'network error on a heartbeat link',
-    );
+    const about = `${link.name} ${code}`;
+    if (clock.now() - (warned.get(about) ?? -Infinity) < WARN_GAP_MS) return;
+    warned.set(about, clock.now());
+    log.warn({ link: link.name, code, error: message }, 'network error on a heartbeat link');
   }
 
   async function open(index: number): Promise<DatagramSocket> {

@@ -32,53 +32,53 @@ export interface MembershipDelegate
     'report' | 'proposing' | 'merge' | 'viewStored' | 'viewActive' | 'viewEnded' | 'ledgerStored'
   > {
   /** The witness has promised its vote to the view that this node would propose now. */
-  votePromised?(): boolean;
+  votePromised(): boolean;
   /** An operator has requested the peer's fence, so the first view need not wait for the peer. */
-  isToBeFenced?(peer: NodeId): boolean;
-  /** Whether the active view was formed with quorum and still has it, so that a new one can record lost nodes. Default: true. */
-  quorate?(): boolean;
+  isToBeFenced(peer: NodeId): boolean;
+  /** Whether the active view was formed with quorum and still has it, so that a new one can record lost nodes. */
+  quorate(): boolean;
   /** The daemon restarted so quickly that no peer can have continued without this node. See cluster/fencing/life-sign.ts. */
-  resumes?(): boolean;
+  resumes(): boolean;
   /** Handles requests other than agreement messages. Must not reject. */
   handle(from: Member, request: Request): Promise<Reply>;
   peerChanged(change: PeerChange): void;
   /** The state in a peer's heartbeats has changed, for example to leaving or back to member. */
   peerAnnouncementChanged(peer: NodeId): void;
   /** Whether this node has been asked to leave but cannot do so yet. */
-  toLeave?(): boolean;
+  toLeave(): boolean;
   /** Whether storage on this node is waiting for a peer to be fenced. */
-  awaitsFence?(): boolean;
+  awaitsFence(): boolean;
   /** Whether a replicated disk hangs. Its services can then be restored only by a fence of this node. */
-  hasStalledDisk?(): boolean;
+  hasStalledDisk(): boolean;
   /** See cluster/fencing/futile-hold.ts. */
-  servesNothing?(): boolean;
-  canReplace?(held: NodeId): boolean;
-  awaitsStart?(): boolean;
-  disksDown?(): Heartbeat['disksDown'];
-  feedsBmc?(): boolean;
-  lacksWitness?(): boolean;
+  servesNothing(): boolean;
+  canReplace(held: NodeId): boolean;
+  awaitsStart(): boolean;
+  disksDown(): Heartbeat['disksDown'];
+  feedsBmc(): boolean;
+  lacksWitness(): boolean;
   /** The votes as this node counts them now, which can differ from the configured ones. */
-  votes?(): Votes;
+  votes(): Votes;
   /** False if a vote from the witness is not enough to fence the nodes that are missing at startup. */
-  mayFenceAtStartUp?(): boolean;
+  mayFenceAtStartUp(): boolean;
   /** See Heartbeat.race. */
-  raceTerms?(): Heartbeat['race'];
+  raceTerms(): Heartbeat['race'];
   /** This node has stalled (see StallCheck), so queued operations must not start. */
-  doubting?(): void;
+  doubting(): void;
   /** See Echo.off. */
-  recordedOff?(peer: Member): Echo['off'];
+  recordedOff(peer: Member): Echo['off'];
   /** Called with each accepted heartbeat. */
-  heard?(heartbeat: Heartbeat): void;
+  heard(heartbeat: Heartbeat): void;
   /** Whether the keeper of that boot may renew its lease. See lease-grants.ts. */
-  grantsLease?(peer: Member): boolean;
+  grantsLease(peer: Member): boolean;
   /** Whether the ledger shows that boot as running, with no fence in progress. */
-  isRecordedAlive?(peer: Member): boolean;
+  isRecordedAlive(peer: Member): boolean;
   /** When this host's keeper last granted the peer a lease. */
-  keeperGrantedAt?(peer: NodeId): Millis;
+  keeperGrantedAt(peer: NodeId): Millis;
   /** See LeaseGrantsDeps. */
-  hasPeerKeys?(keeper: NodeId): boolean;
+  hasPeerKeys(keeper: NodeId): boolean;
   /** Whether echoes must be withheld from a peer. */
-  unanswered?(peer: Member): boolean;
+  unanswered(peer: Member): boolean;
   /**
    * Returns the reason if a peer is barred from membership because it is yet to be fenced. With `as` set to `led`,
    * returns the reason if this node rejects the peer's proposals.

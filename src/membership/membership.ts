@@ -6,6 +6,7 @@
 import type { Millis } from '#src/base/ports.ts';
 import { peerGrace } from '#src/config/membership/peer-grace.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
+import { decodeHeartbeat } from '#src/wire/heartbeat-codec.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { createSealer, type Sealer } from '#src/wire/seal.ts';
 import { createSessionPool, type SessionPool } from '#src/wire/session-pool.ts';
@@ -15,14 +16,14 @@ import { Agreement } from './agreement.ts';
 import { Detector, type HeardResult, type PeerChange } from './detector.ts';
 import { createEchoing, type Echoing } from './echoes.ts';
 import { sameIncarnation } from './epoch.ts';
-import { createHeartbeatExchange, type HeartbeatExchange } from './heartbeats.ts';
+import { createHeartbeatExchange, type Health, type HeartbeatExchange } from './heartbeats.ts';
 import type { Hold } from './holds.ts';
 import { createLeaseGrants, type LeaseGrants } from './lease-grants.ts';
 import { nodeRecord } from './ledger.ts';
 import type { LinkTiming } from './link-timing.ts';
 import type { MembershipDeps } from './membership-types.ts';
 import { createMissingDaemons, type MissingDaemons } from './missing-daemons.ts';
-import { createOwnHeartbeat } from './own-heartbeat.ts';
+import { ownFacts } from './own-heartbeat.ts';
 import { isHeard } from './peer-machine.ts';
 import type { PeerView, Stall } from './peer-view.ts';
 import type { ProposalDecision } from './proposal-policy.ts';
@@ -92,36 +93,11 @@ export class Membership {
       keepalive: config.keepalive,
       warntime: config.warntime,
       sealer: this.#sealer,
-      ...(deps.readHeartbeat && { readHeartbeat: deps.readHeartbeat }),
+      readHeartbeat: deps.readHeartbeat ?? decodeHeartbeat,
       datagrams: ports.datagrams,
       clock: ports.clock,
       log,
-      compose: createOwnHeartbeat({
-        self,
-        links: config.links,
-        interfaces: ports.network,
-        clock: ports.clock,
-        now: () => ({
-          state: this.#state,
-          ready: this.#ready && !this.isContained,
-          toLeave: delegate.toLeave?.() === true,
-          disksDown: delegate.disksDown?.(),
-          feedsBmc: delegate.feedsBmc?.() === true,
-          unfedLimit: config.unfedLimit,
-          lacksWitness: delegate.lacksWitness?.() === true,
-          unwritable: this.asksToBeHeld,
-          servesNothing:
-            this.agreement.disk.isUnwritable &&
-            (this.#state === 'member' || (this.#state === 'joining' && this.#ready)) &&
-            (!this.asksToBeHeld || delegate.servesNothing?.() === true),
-          configVersion: this.#configVersion,
-          keys: this.#keys.accepted.map(({ fingerprint }) => fingerprint),
-          agreement: this.agreement,
-          echoing: this.echoing,
-          network: this.network,
-          race: delegate.raceTerms?.(),
-        }),
-      }),
+      compose: (link, sequence, health) => this.#compose(link, sequence, health),
       nodeName: config.nodeName,
       refused: (peer, link) => this.#refused(peer, link),
       turned: () => {
@@ -136,7 +112,7 @@ export class Membership {
           self: self.id,
           keys: this.#keys,
           random: ports.random,
-          hasPeerKeys: (keeper) => delegate.hasPeerKeys?.(keeper) !== false,
+          hasPeerKeys: (keeper) => delegate.hasPeerKeys(keeper),
           grant,
         });
         return this.#leaseGrants(packet, reply);
@@ -190,7 +166,7 @@ export class Membership {
       deadtime: config.deadtime,
       agreement: () => this.agreement,
       request,
-      doubting: () => delegate.doubting?.(),
+      doubting: () => delegate.doubting(),
       overtaken: () => this.#proposing.overtaken(),
       clock,
       log,
@@ -199,7 +175,7 @@ export class Membership {
       const { incarnation } = nodeRecord(this.agreement.ledger, id);
       const isSameBoot =
         nodeRecord(this.agreement.ledger, self.id).incarnation?.boot === self.incarnation.boot;
-      const wasRunning = incarnation && isSameBoot && delegate.isRecordedAlive?.({ id, incarnation });
+      const wasRunning = incarnation && isSameBoot && delegate.isRecordedAlive({ id, incarnation });
       return wasRunning ? incarnation.boot : undefined;
     });
     const own = { self, detector: this.#detector, agreement: () => this.agreement, clock };
@@ -212,21 +188,15 @@ export class Membership {
       joining: () => this.#state === 'joining',
       leaving: () => this.#state === 'leaving',
       unable: () => this.#unable(),
-      barred: (...about) => delegate.barred(...about),
+      delegate,
       session: (peer) => this.#sessions.openTo(peer),
       held: (peer) => this.held(peer) !== undefined,
       isHeldUnwritable: (peer) => this.isHeldUnwritable(peer),
       heldUntil: (peer) => this.held(peer)?.until,
       confirmedDown: () => this.confirmedDown,
-      isToBeFenced: (peer) => delegate.isToBeFenced?.(peer) === true,
       recheck: () => this.consider(),
-      votePromised: () => delegate.votePromised?.() === true,
-      mayFenceAtStartUp: () => delegate.mayFenceAtStartUp?.() !== false,
-      votes: () => delegate.votes?.() ?? config.votes,
-      quorate: () => delegate.quorate?.() !== false,
       unread: () =>
         this.peers().flatMap(({ id, unreadFor = Infinity }) => (unreadFor < config.deadtime ? id : [])),
-      resumes: () => delegate.resumes?.() === true,
       random: ports.random,
       log,
     });
@@ -236,12 +206,10 @@ export class Membership {
       initial: deps.initial,
       deadtime: config.deadtime,
       host: {
+        ...delegate,
         request: (to, body, timeout) => this.request(to, body, timeout),
         objection: (proposer) => this.#proposing.objection(proposer),
-        report: () => delegate.report(),
         proposing: async (epoch, members) => delegate.proposing?.(epoch, members),
-        merge: (input) => delegate.merge(input),
-        viewStored: () => delegate.viewStored?.(),
         viewActive: (view) => this.#viewActive(view),
         viewEnded: () => this.#viewEnded(),
         unable: ({ id, incarnation }, ...what) => {
@@ -250,7 +218,6 @@ export class Membership {
             this.#admission.unable(id, ...what, this.#now());
         },
         answered: (member) => this.#admission.answered(member),
-        ledgerStored: () => delegate.ledgerStored(),
         leaving: () => this.#state === 'leaving' || this.#state === 'left',
       },
       clock,
@@ -405,7 +372,7 @@ export class Membership {
   get asksToBeHeld(): boolean {
     if (!this.agreement.disk.isUnwritable) return false;
     const { config, delegate } = this.#deps;
-    if (this.agreement.disk.pendingFor > DISK_STALL_MS && delegate.hasStalledDisk?.() === true) return false;
+    if (this.agreement.disk.pendingFor > DISK_STALL_MS && delegate.hasStalledDisk()) return false;
     return !this.#awaitsFence() || this.#now() - this.#peerJoiningAt < config.initdead;
   }
 
@@ -417,9 +384,8 @@ export class Membership {
     const { state, heartbeat, incarnation } = this.peer(id) ?? {};
     if (heartbeat?.unwritable !== true || incarnation === undefined || !isHeard(state)) return false;
     const { delegate } = this.#deps;
-    const isFutile =
-      heartbeat.servesNothing === true || (!this.#met.has(id) && delegate.awaitsStart?.() === true);
-    if (isFutile && delegate.canReplace?.(id) === true) return false;
+    const isFutile = heartbeat.servesNothing === true || (!this.#met.has(id) && delegate.awaitsStart());
+    if (isFutile && delegate.canReplace(id)) return false;
     return delegate.barred({ id, incarnation }) === undefined && !this.#awaitsFence();
   }
 
@@ -462,7 +428,7 @@ export class Membership {
   #awaitsFence(): boolean {
     const { config, delegate } = this.#deps;
     const now = this.#now();
-    const isWaiting = delegate.awaitsFence?.() === true;
+    const isWaiting = delegate.awaitsFence();
     const isContinued = isWaiting && now - this.#ioWait.seenAt < config.warntime;
     this.#ioWait = { since: isContinued ? this.#ioWait.since : now, seenAt: isWaiting ? now : -Infinity };
     if (!isWaiting) return false;
@@ -526,6 +492,27 @@ export class Membership {
     this.consider();
   }
 
+  #compose(link: number, sequence: number, health: Health): Heartbeat {
+    const isReady = this.#state === 'member' || (this.#state === 'joining' && this.#ready);
+    return {
+      ...ownFacts(this.#deps, this.agreement),
+      link,
+      sequence,
+      state: this.#state,
+      ready: this.#ready && !this.isContained,
+      unwritable: this.asksToBeHeld,
+      servesNothing:
+        this.agreement.disk.isUnwritable &&
+        isReady &&
+        (!this.asksToBeHeld || this.#deps.delegate.servesNothing()),
+      configVersion: this.#configVersion,
+      keys: this.#keys.accepted.map(({ fingerprint }) => fingerprint),
+      echoes: this.echoing.echoes(link, this.#now()),
+      ...health,
+      ...this.network,
+    };
+  }
+
   #heard(heartbeat: Heartbeat, link: number, at: Millis): HeardResult['verdict'] {
     const { log } = this.#deps;
     const { verdict, change, greet, announcementChanged } = this.#detector.heard(heartbeat, link, at);
@@ -533,7 +520,7 @@ export class Membership {
       log.debug({ sender: heartbeat.sender, sequence: heartbeat.sequence, verdict }, 'ignored a heartbeat');
     }
     if (verdict === 'accepted') {
-      this.#deps.delegate.heard?.(heartbeat);
+      this.#deps.delegate.heard(heartbeat);
       this.#restarting.heard(heartbeat);
       this.#missingDaemons.heard(heartbeat);
       if (heartbeat.state === 'joining') this.#peerJoiningAt = at;
@@ -554,7 +541,7 @@ export class Membership {
   #grantLease(keeper: Member): boolean {
     const { id, incarnation } = keeper;
     this.#missingDaemons.keeperHeard(id, incarnation.boot);
-    if (this.#deps.delegate.grantsLease?.(keeper) !== true) return false;
+    if (!this.#deps.delegate.grantsLease(keeper)) return false;
     this.echoing.granted(id, incarnation.boot);
     return true;
   }

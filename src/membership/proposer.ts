@@ -10,7 +10,7 @@ import type { MembershipConfig, MembershipDelegate } from './membership-types.ts
 import { isHeard } from './peer-machine.ts';
 import { createProposalDelay } from './proposal-delay.ts';
 import { decideProposal, type ProposalDecision } from './proposal-policy.ts';
-import { hasMajority, judgeQuorum, type Votes } from './quorum.ts';
+import { hasMajority, judgeQuorum } from './quorum.ts';
 import { decideStartUp } from './start-up.ts';
 import type { Member, NodeId } from './types.ts';
 import type { Viewless } from './viewless.ts';
@@ -27,25 +27,16 @@ export interface ProposerDeps extends Pick<AdmissionDeps, 'self' | 'agreement' |
   /** Whether this node has announced its departure and not withdrawn it. */
   readonly leaving: () => boolean;
   readonly unable: () => string | undefined;
-  readonly barred: MembershipDelegate['barred'];
+  readonly delegate: MembershipDelegate;
   /** When the wait for a peer that is restarting its daemon ends (monotonic ms). */
   readonly heldUntil: (peer: NodeId) => Millis | undefined;
   /** See Membership. */
   readonly isHeldUnwritable: (peer: NodeId) => boolean;
   readonly confirmedDown: () => readonly NodeId[];
-  /** See MembershipDelegate. */
-  readonly isToBeFenced: (peer: NodeId) => boolean;
   /** Triggers a full reevaluation, which calls `consider`. */
   readonly recheck: () => void;
-  readonly votePromised: () => boolean;
-  /** See MembershipDelegate. */
-  readonly votes: () => Votes;
-  readonly mayFenceAtStartUp: () => boolean;
-  readonly quorate: () => boolean;
   /** The nodes whose addresses have sent unreadable datagrams within the last deadtime. */
   readonly unread: () => readonly NodeId[];
-  /** See MembershipDelegate. */
-  readonly resumes: () => boolean;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -72,7 +63,7 @@ export interface Proposer {
 }
 
 export function createProposer(deps: ProposerDeps): Proposer {
-  const { self, config, detector, admission, clock } = deps;
+  const { self, config, detector, admission, delegate, clock } = deps;
   const delay = createProposalDelay({ config, heard: isAlive, now: () => clock.now(), random: deps.random });
   let startedAt: Millis = 0;
   let eligible: readonly Member[] = [];
@@ -112,7 +103,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
       if (!audible || incarnation === undefined || isHeld(id)) return [];
       const member = { id, incarnation };
       const out = includesMember(eligible, member) || admission.hasLeft(member);
-      return out || deps.barred(member) !== undefined ? [] : [id];
+      return out || delegate.barred(member) !== undefined ? [] : [id];
     });
     delay.arriving(peers);
   }
@@ -124,7 +115,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
   function endHolds(): void {
     const agreement = deps.agreement();
     // Without quorum, the next view could not record the loss either. A new view forms when quorum returns.
-    if (!agreement.isCoordinator || !deps.quorate()) return;
+    if (!agreement.isCoordinator || !delegate.quorate()) return;
     const over = config.votes.nodes.find(
       ({ id }) => nodeRecord(agreement.ledger, id).standing === 'held' && !isHeld(id),
     );
@@ -144,7 +135,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
       return heartbeat !== undefined && heartbeat.state !== 'joining';
     });
     const { view, activeView } = deps.agreement();
-    const { nodes, otherVersions } = deps.votes();
+    const { nodes, otherVersions } = delegate.votes();
     return decideProposal({
       now,
       self,
@@ -168,14 +159,14 @@ export function createProposer(deps: ProposerDeps): Proposer {
   function startUp(now: Millis): ReturnType<typeof decideStartUp> {
     const here = eligible.map((member) => member.id);
     const { ledger, known } = deps.agreement();
-    const votes = deps.votes();
-    const promised = deps.votePromised();
+    const votes = delegate.votes();
+    const promised = delegate.votePromised();
     const unread = deps.unread();
     const decides = votes.nodes.length > 2 || votes.witness !== undefined;
     // After this node has announced its departure, the other nodes continue without it, even if it returns quickly.
     const left = nodeRecord(ledger, self.id).standing === 'left';
     // A peer whose datagrams are unreadable is alive but uses a different key, so it must not be treated as lost.
-    const canResume = deps.resumes() && !left && unread.length === 0;
+    const canResume = delegate.resumes() && !left && unread.length === 0;
     const heard = detector.peers(now).filter(({ state }) => isHeard(state));
     return decideStartUp({
       self: self.id,
@@ -187,7 +178,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
       contained: heard.flatMap(({ id, heartbeat }) => (heartbeat?.contained === true ? id : [])),
       unread,
       confirmedDown: deps.confirmedDown(),
-      isToBeFenced: deps.isToBeFenced,
+      isToBeFenced: delegate.isToBeFenced,
       waited: now - startedAt,
       heldUntil: (id) => (deps.heldUntil(id) ?? -Infinity) - startedAt,
       initdead: config.initdead,
@@ -195,7 +186,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
       known,
       quorateByVotes: decides && hasMajority(votes, here, promised),
       quorate: judgeQuorum(votes, here, promised).quorate,
-      startupFencing: config.startupFencing && deps.mayFenceAtStartUp(),
+      startupFencing: config.startupFencing && delegate.mayFenceAtStartUp(),
       quorateWithWitness: votes.witness !== undefined && judgeQuorum(votes, here, true).quorate,
       resumes: canResume
         ? { ...config, isTwoNode: !decides || votes.twoNode, refusing: refusing(now) }
@@ -276,7 +267,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
       if (unable !== undefined) return unable;
       if (!isAlive(proposer)) return 'the proposer is not considered up';
       if (admission.hasLeft(proposer)) return 'the proposer has left';
-      const barred = deps.barred(proposer, 'led');
+      const barred = delegate.barred(proposer, 'led');
       if (barred !== undefined) return barred;
       // Give the proposer time to complete its proposal.
       if (deps.agreement().activeView === undefined) inactiveSince = clock.now();

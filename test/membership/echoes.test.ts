@@ -9,7 +9,11 @@ test("the silence toward a peer ends with a grant of this host's keeper", () => 
   const detector = new Detector(member(1), [2, 3], 1, { keepalive: 500, warntime: 3_000, deadtime: 10_000 });
   const echoing = createEchoing(
     detector,
-    { keeperGrantedAt: (peer) => (peer === 2 ? 25_000 : -Infinity) },
+    {
+      unanswered: () => false,
+      recordedOff: () => undefined,
+      keeperGrantedAt: (peer) => (peer === 2 ? 25_000 : -Infinity),
+    },
     clock,
   );
   now = 30_000;

@@ -70,11 +70,9 @@ import { wireLocalServices } from './local-services.ts';
 import { createWatches, type Watches } from './monitors.ts';
 
 export interface NodeHooks {
-  readonly membership: Required<
-    Pick<
-      MembershipDelegate,
-      'merge' | 'viewActive' | 'viewEnded' | 'ledgerStored' | 'peerChanged' | 'peerAnnouncementChanged'
-    >
+  readonly membership: Pick<
+    MembershipDelegate,
+    'merge' | 'viewActive' | 'viewEnded' | 'ledgerStored' | 'peerChanged' | 'peerAnnouncementChanged'
   >;
   readonly coordinator: () => Coordinator | undefined;
   readonly configChanged: (config: ClusterConfig, digest: string, added: readonly string[]) => void;
@@ -205,20 +203,14 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       departure.leaving || standbyDirective(membership.agreement.ledger, id) !== undefined,
   });
   const membership: Membership = new Membership({
+    ...node,
     self,
     config: membershipConfig(node.config, id),
-    keys: node.keys,
-    ...(node.makeSealer && { makeSealer: node.makeSealer }),
-    ...(node.readHeartbeat && { readHeartbeat: node.readHeartbeat }),
-    store: node.store,
-    initial: node.initial,
-    ports: node.ports,
-    log,
     delegate: {
       ...hooks.membership,
       ...quorumDelegate(() => quorum),
       report: () => fences.afterAgents(() => orderExecutor.report()),
-      resumes,
+      resumes: (): boolean => watches.lifeSign.since() !== undefined,
       isToBeFenced: (peer) => operators.wish(peer) !== undefined,
       handle: (from, request) => rpc.handle(from, request),
       toLeave: () => departure.postponed,
@@ -408,10 +400,6 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     hasLibvirt,
   });
   const moves = createPlannedMoves({ ...shared, agents: node.agents, hasLibvirt });
-
-  function resumes(): boolean {
-    return watches.lifeSign.since() !== undefined;
-  }
 
   function isUnanswered(peer: Member): boolean {
     return quorum.now().quorate && isEchoWithheld(membership.agreement.ledger, peer);
