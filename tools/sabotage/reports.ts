@@ -14,13 +14,8 @@ export const REPORTS: readonly Sabotage[] = [
       },
       {
         file: 'resources/node/local-machine.ts',
-        find: "case 'stopped':\n      return 'stopped';",
-        replace: "case 'stopped':\n    case 'starting':\n      return 'stopped';",
-      },
-      {
-        file: 'resources/node/local-machine.ts',
-        find: "case 'unknown':\n    case 'starting':",
-        replace: "case 'unknown':",
+        find: "return phase === 'stopped' ||",
+        replace: "if (phase === 'starting') return 'stopped';\n  return phase === 'stopped' ||",
       },
     ],
     seeds: 20,

@@ -10,7 +10,7 @@ import { redactingAgents } from '#src/config/secrets/redacting-agents.ts';
 import { findService } from '#src/config/services/find.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { createLocalServices } from '#src/resources/node/local-services.ts';
-import type { LocalDeps, LocalServices } from '#src/resources/node/local-types.ts';
+import type { LocalHooks, LocalServices } from '#src/resources/node/local-types.ts';
 import { afterLateShutdown } from '#src/resources/rules/canceled-move.ts';
 import { establishedState, mayRunOn } from '#src/resources/rules/service-record.ts';
 
@@ -18,22 +18,7 @@ export function wireLocalServices(
   { self, incarnation, config, ports, drbd, log, agents, runDirectory, cpus }: NodeDeps,
   configManager: Pick<ConfigManager, 'localConfig' | 'earlier' | 'redact'>,
   { membership, ledger, config: activeConfig, nodeName }: NodeContext,
-  hooks: Required<
-    Pick<
-      LocalDeps,
-      | 'reported'
-      | 'mayRestartResources'
-      | 'mayRepeatStart'
-      | 'forbidsPrerequisites'
-      | 'prerequisitesChanged'
-      | 'needsReset'
-      | 'isEvacuating'
-      | 'force'
-      | 'hasDeadline'
-      | 'forcedOff'
-      | 'isOutdated'
-    >
-  >,
+  hooks: LocalHooks,
 ): LocalServices {
   const local = createLocalServices({
     registry: redactingAgents(agents, configManager),

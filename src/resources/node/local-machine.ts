@@ -67,30 +67,14 @@ const known = new Map<string, LocalPhase>();
 
 /** A step that does not apply to the phase leaves it unchanged. */
 export function advance(phase: LocalPhase, type: LocalStep['type']): LocalPhase {
-  const key = `${phase} ${type}`;
-  return known.getOrInsertComputed(key, () => after(phase, type));
-}
-
-function after(phase: LocalPhase, type: LocalStep['type']): LocalPhase {
-  const [next] = transition(machine, machine.resolveState({ value: phase }), { type });
-  return next.value as LocalPhase;
+  return known.getOrInsertComputed(`${phase} ${type}`, () => {
+    const [next] = transition(machine, machine.resolveState({ value: phase }), { type });
+    return next.value as LocalPhase;
+  });
 }
 
 export function reportedState(phase: LocalPhase): LocalState {
-  switch (phase) {
-    case 'stopped':
-      return 'stopped';
-    case 'running':
-      return 'running';
-    case 'unknown':
-    case 'starting':
-    case 'leaving':
-    case 'awaited':
-    case 'broken':
-    case 'stopping':
-    case 'stuck':
-      return 'may-run';
-  }
+  return phase === 'stopped' || phase === 'running' ? phase : 'may-run';
 }
 
 export interface Local {

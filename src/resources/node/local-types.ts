@@ -223,14 +223,39 @@ export type LocalEvent =
 
 export type LocalPorts = Operation['ports'];
 
-export interface LocalDeps {
+/** The callbacks into the other parts of the node. */
+export interface LocalHooks {
+  readonly reported: (event: LocalEvent) => void;
+  /** Whether this node certainly still owns the service and may restart its resources (S3). */
+  readonly mayRestartResources: (service: string) => boolean;
+  /** Whether this node is certainly still the one that must start the service (S3). */
+  readonly mayRepeatStart: (service: string) => boolean;
+  /** Returns the reason why no prerequisite may be brought up now. */
+  readonly forbidsPrerequisites: () => string | undefined;
+  /** Called when the obstacles to running a service on this node change. See LocalServices.prerequisites. */
+  readonly prerequisitesChanged: () => void;
+  /** Called each time an agent reports that the host needs a reset. */
+  readonly needsReset: (why: string) => void;
+  /** Whether this node is leaving or in standby, so that no start waits for a boot. */
+  readonly isEvacuating: () => boolean;
+  /** See Operation.force. */
+  readonly force: () => AbortSignal;
+  /** Whether a cluster shutdown with a time limit is in progress, which suspends `maxParallel`. */
+  readonly hasDeadline: () => boolean;
+  /** See Operation.forcedOff. */
+  readonly forcedOff: (service: string, reason: string) => void;
+  /** See Operation.isOutdated. */
+  readonly isOutdated: (service: string) => boolean;
+}
+
+export interface LocalDeps extends LocalHooks {
   readonly registry: AgentRegistry;
   readonly ports: LocalPorts;
   readonly log: Log;
   readonly services: readonly ServiceConfig[];
   readonly configId?: string;
   /** Returns a service from an earlier configuration, or undefined if that version is no longer available. */
-  readonly earlier?: (configId: string, service: string) => Promise<ServiceConfig | undefined>;
+  readonly earlier: (configId: string, service: string) => Promise<ServiceConfig | undefined>;
   readonly nodeName: string;
   readonly clusterName: string;
   /** A directory that does not survive a reboot, such as /run/picket. */
@@ -239,46 +264,26 @@ export interface LocalDeps {
   readonly journalDirectory: string;
   /** The kernel's boot ID. An operation from an earlier boot has certainly ended. */
   readonly bootId: string;
-  /** Whether this node certainly still owns the service and may restart its resources (S3). Defaults to true. */
-  readonly mayRestartResources?: (service: string) => boolean;
-  /** Whether this node is certainly still the one that must start the service (S3). Defaults to true. */
-  readonly mayRepeatStart?: (service: string) => boolean;
   /** The node that had the service before its current start, if any. */
-  readonly previousOwner?: (
+  readonly previousOwner: (
     service: string,
   ) => { readonly node: string; readonly isFenced: boolean } | undefined;
-  /** Whether the ledger shows the service as migrating or unmanaged. Both default to false. */
-  readonly migrates?: (service: string) => boolean;
-  readonly isUnmanaged?: (service: string) => boolean;
-  /** Whether the cluster can wait for a guest of the service that does not shut down. Defaults to false. */
-  readonly isGraceful?: (service: string) => boolean;
-  /** Whether this node is leaving or in standby, so that no start waits for a boot. Defaults to false. */
-  readonly isEvacuating?: () => boolean;
-  /** See Operation.force. */
-  readonly force?: () => AbortSignal;
-  /** Whether a cluster shutdown with a time limit is in progress, which suspends `maxParallel`. */
-  readonly hasDeadline?: () => boolean;
+  /** Both nodes use the storage of a migrating service, so it must not be changed. */
+  readonly migrates: (service: string) => boolean;
+  /** An operator's manual changes to an unmanaged service are not reverted. */
+  readonly isUnmanaged: (service: string) => boolean;
+  /** Whether the cluster can wait for a guest of the service that does not shut down. */
+  readonly isGraceful: (service: string) => boolean;
   /** See Operation.awaitsShutdown. */
-  readonly awaitsShutdown?: (service: string) => boolean;
-  /** See Operation.isOutdated. */
-  readonly isOutdated?: (service: string) => boolean;
-  /** See Operation.forcedOff. */
-  readonly forcedOff?: (service: string, reason: string) => void;
-  /** Whether the ledger assigns the service to another node. Defaults to false. */
-  readonly runsElsewhere?: (service: string) => boolean;
+  readonly awaitsShutdown: (service: string) => boolean;
+  /** Whether the ledger assigns the service to another node. */
+  readonly runsElsewhere: (service: string) => boolean;
   /** The state of the service in the ledger, if it belongs to this node in this boot. See `establishedState`. */
-  readonly recordedHere?: (service: string) => ServiceState | undefined;
-  /** Returns the reason why no prerequisite may be brought up now. By default there is none. */
-  readonly forbidsPrerequisites?: () => string | undefined;
-  /** Called when the obstacles to running a service on this node change. See LocalServices.prerequisites. */
-  readonly prerequisitesChanged?: () => void;
-  /** See Operation.migrationEnded. Defaults to false. */
-  readonly migrationEnded?: (service: string) => boolean;
-  /** The maximum number of services with an operation in progress. Defaults to 8. */
-  readonly maxParallel?: () => number;
+  readonly recordedHere: (service: string) => ServiceState | undefined;
+  /** See Operation.migrationEnded. */
+  readonly migrationEnded: (service: string) => boolean;
+  /** The maximum number of services with an operation in progress. */
+  readonly maxParallel: () => number;
   /** The number of CPUs, which limits the concurrent starts of guests. */
   readonly cpus?: number | undefined;
-  /** Called each time an agent reports that the host needs a reset. */
-  readonly needsReset?: (why: string) => void;
-  readonly reported: (event: LocalEvent) => void;
 }

@@ -55,7 +55,7 @@ export function createLockWait(deps: LockWaitDeps): LockWait {
 
   /** After a failed start, this node is the previous owner, so the holder is remembered. */
   function holderOf(service: string): Holder | undefined {
-    const previous = deps.previousOwner?.(service);
+    const previous = deps.previousOwner(service);
     if (previous?.isFenced === true) holders.set(service, { node: previous.node });
     else if (previous?.node !== deps.nodeName) holders.delete(service);
     return holders.get(service);
@@ -102,7 +102,7 @@ export function createLockWait(deps: LockWaitDeps): LockWait {
         await sleep?.(RETRIES.interval);
         if (cancel.aborted || deps.mustFinish(service)) break;
         // The view that requested the start may have ended, so each attempt needs its own permission (S3).
-        if (deps.mayRepeatStart?.(service) !== false) result = await attempt();
+        if (deps.mayRepeatStart(service)) result = await attempt();
       }
       waiting.delete(service);
       if (result.ok || result.lock === undefined) return result;

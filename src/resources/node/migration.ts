@@ -2,11 +2,11 @@
  * This node's part in a live migration, as the target or as the source. Neither result shows where the service ends up
  * running, so the coordinator probes both nodes afterwards.
  */
-import type { Clock, Millis, ProcessId } from '#src/base/ports.ts';
-import type { GuestAction, Switchover } from '#src/config/agent.ts';
+import type { Clock, Millis } from '#src/base/ports.ts';
+import type { AgentRegistry, GuestAction, Switchover } from '#src/config/agent.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import type { Migrant } from '#src/resources/migratable.ts';
+import { migrantOf } from '#src/resources/migratable.ts';
 import { type Local, step } from './local-machine.ts';
 import type { ProbeResult, TreeResult } from './local-types.ts';
 import type { Monitoring } from './monitoring.ts';
@@ -16,23 +16,19 @@ import { treeFailure } from './tree-runner.ts';
 
 export interface LocalMigrationDeps {
   readonly runner: Pick<ResourceRunner, 'share' | 'prepare' | 'migrate'>;
-  readonly migrant: (service: ServiceConfig) => Migrant | undefined;
+  readonly registry: AgentRegistry;
   readonly monitoring: Pick<Monitoring, 'end'>;
   /** Returns the service as configured when the command arrived, which is how it runs on the source. */
   readonly startsAs: (service: Local, order: Order) => ServiceConfig | undefined;
   readonly probeService: (service: Local, order: Order) => Promise<ProbeResult>;
-  readonly work: (service: Local, order: Order, groups: ProcessId[]) => Work;
   /** Records a configuration that changed while the command was queued, which the next daemon needs after a crash. */
   readonly noteConfig: (service: Local, order: Order) => Promise<void>;
-  /** Called when the operation ends. The service may be running here, as may a program that survived SIGKILL. */
-  readonly ended: (service: Local, order: Order, groups: readonly ProcessId[]) => void;
 }
 
-export interface LocalMigration {
-  /** `problem` is the reason why the command could not be journaled. */
-  prepare(service: Local, order: Order, problem: string | undefined): Promise<TreeResult>;
-  migrate(service: Local, order: Order, problem: string | undefined): Promise<TreeResult>;
-}
+type LocalMigration = Record<
+  'prepare' | 'migrate',
+  (service: Local, order: Order, work: Work) => Promise<TreeResult>
+>;
 
 const NOT_MIGRATABLE = 'this version of Picket cannot migrate the service as it is configured on that node';
 const INTERRUPTED = 'interrupted by a stop';
@@ -40,26 +36,19 @@ const INTERRUPTED = 'interrupted by a stop';
 export function createLocalMigration(deps: LocalMigrationDeps): LocalMigration {
   const { runner } = deps;
 
-  async function prepare(
-    service: Local,
-    order: Order,
-    problem: string | undefined,
-    groups: ProcessId[],
-  ): Promise<TreeResult> {
-    if (problem !== undefined) return treeFailure(`cannot write the operation journal: ${problem}`);
+  async function prepare(service: Local, order: Order, work: Work): Promise<TreeResult> {
     const found = await deps.probeService(service, order);
     // Refuse if anything is left from an earlier migration, because it could still disappear or start running.
     if (found.state !== 'stopped')
       return treeFailure(found.reason || `the service is already ${found.state} on the target`);
     const config = deps.startsAs(service, order);
     if (config === undefined) return treeFailure('the service is not configured on this node');
-    const migrant = deps.migrant(config);
+    const migrant = migrantOf(config, deps.registry);
     if (migrant === undefined) return treeFailure(NOT_MIGRATABLE);
     await deps.noteConfig(service, order);
     step(service, 'await');
     service.active = config;
     const { guest, underlying: storage } = migrant;
-    const work = deps.work(service, order, groups);
     // Resources that were shared before a failure are stopped here when the migration is abandoned.
     for (const resource of storage) {
       if (order.cancel.signal.aborted) return treeFailure(INTERRUPTED);
@@ -71,42 +60,22 @@ export function createLocalMigration(deps: LocalMigrationDeps): LocalMigration {
     return result.ok ? { ok: true } : treeFailure(`${guest.id}: ${result.reason}`);
   }
 
-  async function migrate(
-    service: Local,
-    order: Order,
-    problem: string | undefined,
-    groups: ProcessId[],
-  ): Promise<TreeResult> {
-    if (problem !== undefined) return treeFailure(`cannot write the operation journal: ${problem}`);
+  async function migrate(service: Local, order: Order, work: Work): Promise<TreeResult> {
     const { active } = service;
     const { progressed } = order;
     if (service.phase !== 'running' || active === undefined || progressed === undefined)
       return treeFailure('the service is not known to be running on the source');
     // This uses `active` instead of cluster.xml, because resources from an earlier version may still be running.
-    const guest = deps.migrant(active)?.guest;
+    const guest = migrantOf(active, deps.registry)?.guest;
     if (guest === undefined) return treeFailure(NOT_MIGRATABLE);
     await deps.monitoring.end(service.id);
     step(service, 'leave');
     if (order.cancel.signal.aborted) return treeFailure(INTERRUPTED);
-    const result = await runner.migrate(guest, deps.work(service, order, groups), progressed);
+    const result = await runner.migrate(guest, work, progressed);
     return result.ok ? { ok: true } : treeFailure(`${guest.id}: ${result.reason}`);
   }
 
-  return {
-    async prepare(service, order, problem) {
-      const groups: ProcessId[] = [];
-      const result = await prepare(service, order, problem, groups);
-      deps.ended(service, order, groups);
-      return result;
-    },
-    async migrate(service, order, problem) {
-      const groups: ProcessId[] = [];
-      const result = await migrate(service, order, problem, groups);
-      step(service, 'left');
-      deps.ended(service, order, groups);
-      return result;
-    },
-  };
+  return { prepare, migrate };
 }
 
 /**
@@ -134,10 +103,10 @@ export function untilHandover(
 /** Grants the migration target access to the guest's storage. This stops nothing, so it bypasses the queue. */
 export async function lendStorage(
   runner: Pick<ResourceRunner, 'lend'>,
-  migrant: (service: ServiceConfig) => Migrant | undefined,
+  registry: AgentRegistry,
   { id, active }: Pick<Local, 'id' | 'active'>,
 ): Promise<TreeResult> {
-  for (const resource of (active && migrant(active)?.underlying) ?? []) {
+  for (const resource of (active && migrantOf(active, registry)?.underlying) ?? []) {
     const lent = await runner.lend(id, resource);
     if (!lent.ok) return treeFailure(`${resource.id}: ${lent.reason}`);
   }

@@ -12,10 +12,10 @@ import type { LocalDeps, ProbeResult, TreeResult } from './local-types.ts';
 import { createLocalMigration } from './migration.ts';
 import type { Monitoring } from './monitoring.ts';
 import type { OperationJournal } from './operation-journal.ts';
-import { isProbeCommand, type Order, type OrderResult } from './order-queue.ts';
+import { isProbeCommand, type Order, type OrderResult, whyUnjournaled } from './order-queue.ts';
 import { terminateOrphans } from './orphans.ts';
 import type { Work } from './resource-runner.ts';
-import { createSubtreeRecovery, type SubtreeRecovery } from './subtree-recovery.ts';
+import { createSubtreeRecovery, type SubtreeRecovery, type TrackedWork } from './subtree-recovery.ts';
 import { cancelRetries, isDown, resetSubtrees } from './subtree-state.ts';
 import { probeTree } from './tree-probe.ts';
 import {
@@ -39,8 +39,8 @@ export interface PerformerDeps {
 }
 
 export interface Performer {
-  /** `problem` is the reason why the command could not be journaled. Never rejects. */
-  perform(service: Local, order: Order, problem: string | undefined): Promise<OrderResult>;
+  /** Never rejects. */
+  perform(service: Local, order: Order): Promise<OrderResult>;
   /** Starts monitoring, unless the service is frozen or not running. */
   monitor(service: Local, first: 'interval' | 'now'): void;
   readonly recovery: Pick<SubtreeRecovery, 'failed' | 'adopt'>;
@@ -74,9 +74,8 @@ export function createPerformer(deps: PerformerDeps): Performer {
     trees,
     monitoring,
     work,
-    noteHanging,
     leftoverOperations,
-    mayRestartResources: ({ id }) => deps.local.mayRestartResources?.(id) ?? true,
+    mayRestartResources: deps.local.mayRestartResources,
     scheduleRecovery: deps.scheduleRecovery,
     serviceFailed,
     reported,
@@ -84,16 +83,11 @@ export function createPerformer(deps: PerformerDeps): Performer {
   const { monitor } = recovery;
   const migration = createLocalMigration({
     runner,
-    migrant: (config) => migrantOf(config, registry),
+    registry,
     monitoring,
     startsAs,
     probeService,
-    work,
     noteConfig,
-    ended: (service, order, groups) => {
-      noteHanging(service, order, groups);
-      if (!hangs(order)) journal.done(order.id, true);
-    },
   });
 
   /** Reports the failure once, and stops monitoring the service. */
@@ -104,32 +98,31 @@ export function createPerformer(deps: PerformerDeps): Performer {
     service.failure = `${resource}: ${reason}`;
     // Disabling the service would shut down its other guests too.
     const isAlone = service.active !== undefined && guestsOf({ services: [service.active] }).size === 1;
-    const staysOff = poweredOff && (isAlone || deps.local.awaitsShutdown?.(service.id) === true);
+    const staysOff = poweredOff && (isAlone || deps.local.awaitsShutdown(service.id));
     reported({ type: 'failed', service: service.id, resource, reason, ...(staysOff && { poweredOff }) });
   }
 
   /** Never rejects. After an unexpected error, the service is treated as possibly running. */
-  async function perform(service: Local, order: Order, problem: string | undefined): Promise<OrderResult> {
+  async function perform(service: Local, order: Order): Promise<OrderResult> {
     try {
       switch (order.kind) {
         case 'start':
-          return await start(service, order, problem);
+          return await start(service, order);
         case 'stop':
-          return await stop(service, order, problem);
+          return await stop(service, order);
         case 'probe':
           return await probeService(service, order);
         case 'locate':
           return await locate(service, order);
         case 'stop-changed':
         case 'start-changed':
-          return await change(service, order, problem);
+          return await change(service, order);
         case 'prepare':
-          return await migration.prepare(service, order, problem);
         case 'migrate':
-          return await migration.migrate(service, order, problem);
+          return await migrate(service, order, order.kind);
         case 'recover':
         case 'convalesce':
-          return await recoverSubtrees(service, order, problem);
+          return await recoverSubtrees(service, order);
       }
     } catch (error) {
       const reason = `internal error: ${errorMessage(error)}`;
@@ -144,9 +137,9 @@ export function createPerformer(deps: PerformerDeps): Performer {
     }
   }
 
-  async function start(service: Local, order: Order, problem: string | undefined): Promise<TreeResult> {
+  async function start(service: Local, order: Order): Promise<TreeResult> {
     const config = startsAs(service, order);
-    const refusal = whyNotStart(config, problem);
+    const refusal = whyNotStart(config) ?? whyUnjournaled(order);
     if (config === undefined || refusal !== undefined) {
       journal.done(order.id, undefined);
       return { ok: false, reason: refusal ?? 'not configured', dropped: false };
@@ -163,8 +156,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     service.active = config;
     resetSubtrees(service.subtrees);
     await monitoring.end(service.id);
-    const groups: ProcessId[] = [];
-    const job = work(service, order, groups);
+    const job = work(service, order);
     let result: TreeResult = isRepeated ? { ok: true } : await stopStrays(trees, startOrder(config), job);
     // Stopping stray resources can be slow, so the view may have ended by now. The first resource may only be
     // started in the view that requested the start (S3).
@@ -174,11 +166,12 @@ export function createPerformer(deps: PerformerDeps): Performer {
       return { ok: false, reason: 'the membership changed before the start', dropped: true };
     }
     if (result.ok)
-      result = await startTree(trees, config, job, (root, reason) =>
-        recovery.leave(service, order, groups, root, reason),
-      );
+      result = await startTree(trees, config, job, (root, reason) => {
+        job.noteHanging();
+        return recovery.leave(service, order, root, reason);
+      });
     step(service, result.ok ? 'started' : 'start-failed');
-    if (!result.ok) noteHanging(service, order, groups);
+    if (!result.ok) job.noteHanging();
     if (!hangs(order)) journal.done(order.id, true);
     if (result.ok) monitor(service, 'interval');
     return result;
@@ -195,25 +188,23 @@ export function createPerformer(deps: PerformerDeps): Performer {
     return isTouched(order.service, now, registry) ? order.service : now;
   }
 
-  /** An agent that survived SIGKILL may still complete its work, so the service cannot be proven stopped. */
-  function noteHanging(service: Local, order: Order, groups: readonly ProcessId[]): void {
-    const last = groups.at(-1);
-    if (last === undefined || hangs(order) || !ports.commands.groupAlive(last)) return;
-    orphaned = [...orphaned, noteOf(service, order, last)];
+  async function migrate(service: Local, order: Order, side: 'prepare' | 'migrate'): Promise<TreeResult> {
+    const [job, refusal] = [work(service, order), whyUnjournaled(order)];
+    const result = refusal === undefined ? await migration[side](service, order, job) : treeFailure(refusal);
+    if (side === 'migrate') step(service, 'left');
+    job.noteHanging();
+    if (!hangs(order)) journal.done(order.id, true);
+    return result;
   }
 
   function hangs(order: Order): boolean {
     return orphaned.some(({ id }) => id === order.id);
   }
 
-  async function recoverSubtrees(
-    service: Local,
-    order: Order,
-    problem: string | undefined,
-  ): Promise<TreeResult> {
+  async function recoverSubtrees(service: Local, order: Order): Promise<TreeResult> {
     let result: TreeResult = { ok: true };
-    if (order.kind === 'recover') await recovery.recover(service, order, problem);
-    else result = await recovery.convalesce(service, order, problem);
+    if (order.kind === 'recover') await recovery.recover(service, order);
+    else result = await recovery.convalesce(service, order);
     if (!hangs(order)) journal.done(order.id, undefined);
     return result;
   }
@@ -225,22 +216,19 @@ export function createPerformer(deps: PerformerDeps): Performer {
     await journal.note({ id: order.id, service: id, kind: 'start', at: ports.clock.wall(), config });
   }
 
-  async function change(service: Local, order: Order, problem: string | undefined): Promise<TreeResult> {
+  async function change(service: Local, order: Order): Promise<TreeResult> {
     const left = await leftoverOperations(service.id);
-    const unfit =
-      left ?? (problem === undefined ? undefined : `cannot write the operation journal: ${problem}`);
-    const groups: ProcessId[] = [];
+    const unfit = left ?? whyUnjournaled(order);
     let result: TreeResult;
     if (order.kind === 'stop-changed') {
       result =
-        left === undefined
-          ? await changer.shrink(service, stopWork(service, order, groups))
-          : treeFailure(left);
+        left === undefined ? await changer.shrink(service, stopWork(service, order)) : treeFailure(left);
       if (!result.ok && result.leftRunning) await undoStop(service, order, result);
     } else if (unfit === undefined) {
       await noteConfig(service, order);
-      result = await changer.grow(service, work(service, order, groups));
-      if (!result.ok) noteHanging(service, order, groups);
+      const job = work(service, order);
+      result = await changer.grow(service, job);
+      if (!result.ok) job.noteHanging();
     } else {
       result = treeFailure(unfit);
     }
@@ -249,17 +237,16 @@ export function createPerformer(deps: PerformerDeps): Performer {
     return result;
   }
 
-  function whyNotStart(config: ServiceConfig | undefined, problem: string | undefined): string | undefined {
+  function whyNotStart(config: ServiceConfig | undefined): string | undefined {
     if (config === undefined) return 'the service is not configured on this node';
     const unknown = startOrder(config).find(({ type }) => registry.find(type) === undefined);
-    if (unknown !== undefined) return `this version of Picket has no agent for ${unknown.id}`;
-    return problem === undefined ? undefined : `cannot write the operation journal: ${problem}`;
+    return unknown && `this version of Picket has no agent for ${unknown.id}`;
   }
 
-  async function stop(service: Local, order: Order, problem: string | undefined): Promise<TreeResult> {
-    if (problem !== undefined) {
+  async function stop(service: Local, order: Order): Promise<TreeResult> {
+    if (order.journalError !== undefined) {
       log.warn(
-        { service: service.id, reason: problem },
+        { service: service.id, reason: order.journalError },
         'cannot write the operation journal; stopping the service anyway',
       );
     }
@@ -283,19 +270,17 @@ export function createPerformer(deps: PerformerDeps): Performer {
     service.active ??= configured(service.id);
     const { active, subtrees } = service;
     const wanted = stopped.filter((one) => active !== undefined && !isDown(subtrees, active, one));
-    if (wanted.length > 0 && deps.local.mayRestartResources?.(service.id) !== false) {
-      const groups: ProcessId[] = [];
-      const result = await startAll(trees, wanted.toReversed(), work(service, order, groups));
-      if (!result.ok) noteHanging(service, order, groups);
+    if (wanted.length > 0 && deps.local.mayRestartResources(service.id)) {
+      const job = work(service, order);
+      if (!(await startAll(trees, wanted.toReversed(), job)).ok) job.noteHanging();
     }
     step(service, 'stop-canceled');
     monitor(service, 'interval');
   }
 
-  function stopWork(service: Local, order: Order, groups?: ProcessId[]): Work {
-    const isGraceful = (): boolean =>
-      service.forcedStops === 0 && deps.local.isGraceful?.(service.id) === true;
-    return { ...work(service, order, groups), isGraceful };
+  function stopWork(service: Local, order: Order): Work {
+    const isGraceful = (): boolean => service.forcedStops === 0 && deps.local.isGraceful(service.id);
+    return { ...work(service, order), isGraceful };
   }
 
   async function stopKnown(
@@ -362,8 +347,8 @@ export function createPerformer(deps: PerformerDeps): Performer {
     const down = new Set(subtrees.parts.keys());
     const leftFor = order.progressed?.target;
     // An unmanaged service is not monitored, so the state reported here would never be corrected.
-    const unseen = begun && service.phase === INITIAL && deps.local.isUnmanaged?.(service.id) !== true;
-    const recorded = deps.local.recordedHere?.(service.id);
+    const unseen = begun && service.phase === INITIAL && !deps.local.isUnmanaged(service.id);
+    const recorded = deps.local.recordedHere(service.id);
     // A stop without quorum is recorded only in the journal.
     const expected = begun && isExpected(service.phase, recorded);
     const options = { begun, probe, unseen, expected, cancel: order.cancel.signal, down, leftFor };
@@ -380,7 +365,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
     // A unit that Picket did not start may have opened its files before the storage was mounted. It is therefore
     // reported as `may-run`, so that it is stopped instead of adopted. The exception is a second copy of a service
     // that runs elsewhere, which an operator has to resolve.
-    const isRecorded = recorded === 'started' || deps.local.runsElsewhere?.(service.id) === true;
+    const isRecorded = recorded === 'started' || deps.local.runsElsewhere(service.id);
     const isForeign = result.state === 'running' && !begun && !isRecorded;
     return isForeign && runner.unitsOf(startOrder(config)).length > 0
       ? { state: 'may-run', reason: 'started outside Picket' }
@@ -402,12 +387,8 @@ export function createPerformer(deps: PerformerDeps): Performer {
     journal.done(id, kind === 'start' ? true : undefined);
   }
 
-  function noteOf(service: Local, order: Order, group: ProcessId): NotedOperation {
-    const kind = order.kind === 'stop' || order.kind === 'stop-changed' ? 'stop' : 'start';
-    return { id: order.id, service: service.id, kind, at: ports.clock.wall(), groups: [group] };
-  }
-
-  function work(service: Local, order: Order, groups: ProcessId[] = []): Work {
+  function work(service: Local, order: Order): TrackedWork {
+    let last: ProcessId | undefined;
     return {
       service: service.id,
       mark: order.id,
@@ -415,8 +396,14 @@ export function createPerformer(deps: PerformerDeps): Performer {
       admit: order.admit,
       sleep: order.sleep,
       started: (process) => {
-        groups.push(process);
+        last = process;
         journal.addGroup(order.id, process);
+      },
+      noteHanging() {
+        if (last === undefined || hangs(order) || !ports.commands.groupAlive(last)) return;
+        const kind = order.kind === 'stop' || order.kind === 'stop-changed' ? 'stop' : 'start';
+        const noted = { id: order.id, service: service.id, kind, at: ports.clock.wall() } as const;
+        orphaned = [...orphaned, { ...noted, groups: [last] }];
       },
     };
   }

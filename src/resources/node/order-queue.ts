@@ -47,6 +47,8 @@ export interface Order {
   readonly id: string;
   /** Resolves with undefined once the command is journaled, or with the reason why the write failed. */
   readonly noted: Promise<string | undefined>;
+  /** The result of `noted`, once the command has begun. */
+  journalError?: string | undefined;
   readonly cancel: AbortController;
   readonly promise: Promise<OrderResult>;
   readonly resolve: (result: OrderResult) => void;
@@ -65,6 +67,11 @@ const WHILE_IT_RUNS: ReadonlySet<OrderKind> = new Set(['probe', 'locate', 'recov
 /** Probes change nothing, so they are never dropped. */
 export function isProbeCommand(kind: OrderKind): kind is 'probe' | 'locate' {
   return kind === 'probe' || kind === 'locate';
+}
+
+/** Nothing may start without a journal entry, because the next daemon could not terminate it. */
+export function whyUnjournaled({ journalError }: Order): string | undefined {
+  return journalError === undefined ? undefined : `cannot write the operation journal: ${journalError}`;
 }
 
 /** Commands that a stop interrupts. `stop-changed` is not among them. */

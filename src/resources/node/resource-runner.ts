@@ -77,22 +77,9 @@ export interface ResourceRunner {
   ended(service: string): Promise<boolean>;
 }
 
-export interface RunnerDeps
-  extends Pick<
-    LocalDeps,
-    | 'registry'
-    | 'ports'
-    | 'log'
-    | 'nodeName'
-    | 'clusterName'
-    | 'runDirectory'
-    | 'needsReset'
-    | 'migrationEnded'
-    | 'force'
-    | 'forcedOff'
-    | 'isOutdated'
-    | 'awaitsShutdown'
-  > {}
+/** The checks of a host and `picket test` have no cluster, and omit the callbacks. */
+export type RunnerDeps = Partial<LocalDeps> &
+  Pick<LocalDeps, 'registry' | 'ports' | 'log' | 'nodeName' | 'clusterName' | 'runDirectory'>;
 
 interface Untouched {
   /** Records that a probe or a stop has proven these resources stopped. */
@@ -110,6 +97,7 @@ type Refusal = Extract<OperationResult, { readonly ok: false }>['unable'];
 /** The runner's methods never reject. An exception from an agent is reported as a failure. */
 export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
   const { clock } = deps.ports;
+  const agentOf = ({ type }: ResourceConfig): Agent | undefined => deps.registry.find(type);
   const never = new AbortController().signal;
   /** Abandoned operations that are still running, by service. */
   const abandoned = new Map<string, Promise<unknown>>();
@@ -146,7 +134,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
     resource: ResourceConfig,
     op?: 'start' | 'stop',
   ): Promise<AgentTiming> {
-    const agent = deps.registry.find(resource.type);
+    const agent = agentOf(resource);
     if (agent === undefined) return { startTimeout: 0, stopTimeout: 0, monitors: [] };
     const request = agent.timingOf?.(operation(service, resource, OVERDUE_MS, never), op);
     return effectiveTiming(await ownTiming(agent, request), resource.actions);
@@ -213,14 +201,14 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
         () => false,
       );
     },
-    knows: (resource) => deps.registry.find(resource.type) !== undefined,
-    isExclusive: ({ type }) => deps.registry.find(type)?.share === undefined,
-    isGuest: ({ type }) => deps.registry.find(type)?.migration !== undefined,
-    unitsOf: (resources) => resources.flatMap((one) => deps.registry.find(one.type)?.unitOf?.(one) ?? []),
+    knows: (resource) => agentOf(resource) !== undefined,
+    isExclusive: (resource) => agentOf(resource)?.share === undefined,
+    isGuest: (resource) => agentOf(resource)?.migration !== undefined,
+    unitsOf: (resources) => resources.flatMap((one) => agentOf(one)?.unitOf?.(one) ?? []),
     wasSeenStopped: (service, resource) => seenStopped.has(`${service} ${resource.id}`),
     timing,
     run: async (op, resource, work) => {
-      const agent = deps.registry.find(resource.type);
+      const agent = agentOf(resource);
       if (agent === undefined) return failure(noAgent(resource), false);
       const { startTimeout, stopTimeout } = await timing(work.service, resource, op);
       const timeout = op === 'start' ? startTimeout : stopTimeout;
@@ -231,27 +219,27 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
     },
     untouched,
     share: async (resource, work) => {
-      const agent = deps.registry.find(resource.type);
+      const agent = agentOf(resource);
       if (agent?.share === undefined) return failure(`${resource.id} cannot be active on two nodes`, false);
       const { startTimeout } = await timing(work.service, resource);
       return perform(resource, work, startTimeout, async (marked) => agent.share?.(marked) ?? NOTHING);
     },
     lend: async (service, resource) => {
       const { startTimeout } = await timing(service, resource);
-      const agent = deps.registry.find(resource.type);
+      const agent = agentOf(resource);
       return unmarked(service, resource, startTimeout, (request) => agent?.lend?.(request));
     },
     restore: (service, resource) => {
-      const prerequisites = deps.registry.find(resource.type)?.prerequisites;
+      const prerequisites = agentOf(resource)?.prerequisites;
       return unmarked(service, resource, RESTORE_MS, (request) => prerequisites?.restore(request));
     },
     takeDown: (service, resource) => {
-      const prerequisites = deps.registry.find(resource.type)?.prerequisites;
+      const prerequisites = agentOf(resource)?.prerequisites;
       return unmarked(service, resource, RESTORE_MS, (request) => prerequisites?.takeDown(request));
     },
     checkPrerequisites: async (service, resource) => {
       const request = operation(service, resource, CHECK_MS, never);
-      const job = deps.registry.find(resource.type)?.prerequisites?.check(request) ?? Promise.resolve({});
+      const job = agentOf(resource)?.prerequisites?.check(request) ?? Promise.resolve({});
       const unclear = (cause: string): PrerequisiteState => ({
         fault: { code: 'unknown', stops: 'start', cause },
       });
@@ -260,7 +248,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       return within(clock, CHECK_MS, job, overdue).catch((error: unknown) => unclear(errorMessage(error)));
     },
     prepare: async (resource, work, arrivesFrom) => {
-      const migration = deps.registry.find(resource.type)?.migration;
+      const migration = agentOf(resource)?.migration;
       if (migration === undefined) return failure(`${resource.id} cannot migrate`, false);
       const { startTimeout } = await timing(work.service, resource);
       return perform(resource, work, startTimeout, (marked) =>
@@ -268,7 +256,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       );
     },
     migrate: async (resource, work, { target, progress, switchover }) => {
-      const migration = deps.registry.find(resource.type)?.migration;
+      const migration = agentOf(resource)?.migration;
       if (migration === undefined) return failure(`${resource.id} cannot migrate`, false);
       const override = resource.actions.find(({ name }) => name === 'migrate');
       const timeout = override?.timeout ?? migration.timeout(resource.attributes);
@@ -277,11 +265,11 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       );
     },
     control: (service, resource, action) => {
-      const migration = deps.registry.find(resource.type)?.migration;
+      const migration = agentOf(resource)?.migration;
       return unmarked(service, resource, CHECK_MS, (request) => migration?.control(request, action));
     },
     monitor: async (resource, check, cancel) => {
-      const agent = deps.registry.find(resource.type);
+      const agent = agentOf(resource);
       if (agent === undefined) return { status: 'unknown', reason: noAgent(resource), notInstalled: true };
       const { service, timeout, probe, periodic = false, unseen = false, passive = false, leftFor } = check;
       const plain = operation(service, resource, timeout, cancel);
@@ -311,28 +299,23 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
         return unknown(errorMessage(error));
       }
     },
-    mayBoot: ({ type }) => deps.registry.find(type)?.isBooting !== undefined,
+    mayBoot: (resource) => agentOf(resource)?.isBooting !== undefined,
     isBooting: async (service, resource, cancel) => {
-      const job = deps.registry
-        .find(resource.type)
-        ?.isBooting?.(operation(service, resource, CHECK_MS, cancel));
+      const job = agentOf(resource)?.isBooting?.(operation(service, resource, CHECK_MS, cancel));
       return job !== undefined && within(clock, CHECK_MS, job, () => true).catch(() => false);
     },
     leasedDisk: async (service, resource) => {
       const request = operation(service, resource, CHECK_MS, never);
-      return deps.registry
-        .find(resource.type)
+      return agentOf(resource)
         ?.leasedDisk?.(request)
         .catch(() => undefined);
     },
     objection: async (service, resource) => {
-      const request = deps.registry
-        .find(resource.type)
-        ?.objection?.(operation(service, resource, OBJECTION_MS, never));
+      const request = agentOf(resource)?.objection?.(operation(service, resource, OBJECTION_MS, never));
       return request?.catch(() => undefined);
     },
     watch: (service, resource, changed) => {
-      const agent = deps.registry.find(resource.type);
+      const agent = agentOf(resource);
       return agent?.watch?.(operation(service, resource, OVERDUE_MS, never), changed) ?? (() => {});
     },
   };

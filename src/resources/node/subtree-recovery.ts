@@ -6,48 +6,42 @@
  * A subtree whose stop failed may still be running. The service then keeps its owner and starts nowhere else (S7),
  * because a stop of the whole service either stops that subtree or fails.
  */
-import type { Millis, ProcessId } from '#src/base/ports.ts';
+import type { Millis } from '#src/base/ports.ts';
 import { stopOrderOf } from '#src/config/resources/order.ts';
 import { chooseForSubtree, type Place, placesOf, subtreeOf } from '#src/resources/independent.ts';
 import type { ServicePart } from '#src/resources/service-entry.ts';
 import type { Local } from './local-machine.ts';
-import type { LocalEvent, TreeResult } from './local-types.ts';
+import type { LocalEvent, LocalHooks, TreeResult } from './local-types.ts';
 import type { Monitoring } from './monitoring.ts';
-import type { Order } from './order-queue.ts';
+import { type Order, whyUnjournaled } from './order-queue.ts';
 import type { Work } from './resource-runner.ts';
 import { setPart, unwatched } from './subtree-state.ts';
 import { startAll, stopAll, type TreeDeps, treeFailure } from './tree-runner.ts';
 
-export interface RecoveryDeps {
+export interface TrackedWork extends Work {
+  /** Records the last process if it has survived SIGKILL. It may still complete its work, so a stop would prove nothing. */
+  noteHanging(): void;
+}
+
+export interface RecoveryDeps extends Pick<LocalHooks, 'mayRestartResources' | 'reported'> {
   readonly trees: TreeDeps;
   readonly monitoring: Monitoring;
-  readonly work: (service: Local, order: Order, groups: ProcessId[]) => Work;
-  /** Records a process of a failed start that survived SIGKILL. */
-  readonly noteHanging: (service: Local, order: Order, groups: readonly ProcessId[]) => void;
+  readonly work: (service: Local, order: Order) => TrackedWork;
   /** Describes any leftover operations of the service. While one exists, a successful stop proves nothing. */
   readonly leftoverOperations: (id: string) => Promise<string | undefined>;
-  /** Whether this node is certain that it still owns the service. */
-  readonly mayRestartResources: (service: Local) => boolean;
   readonly scheduleRecovery: (service: Local) => void;
   readonly serviceFailed: (service: Local, resource: string, reason: string, poweredOff?: true) => void;
-  readonly reported: (event: LocalEvent) => void;
 }
 
 export interface SubtreeRecovery {
   /** Called when a resource (Place.name) has failed and is no longer monitored. */
   failed(service: Local, name: string, reason: string, poweredOff?: true): void;
-  /** Handles all pending failures. `problem` is the reason why the command could not be journaled. */
-  recover(service: Local, order: Order, problem: string | undefined): Promise<void>;
+  /** Handles all pending failures. */
+  recover(service: Local, order: Order): Promise<void>;
   /** Restarts all resources that are down, at an operator's request. Succeeds if none remains down. */
-  convalesce(service: Local, order: Order, problem: string | undefined): Promise<TreeResult>;
+  convalesce(service: Local, order: Order): Promise<TreeResult>;
   /** Skips a non-critical resource that failed during the start of the service. */
-  leave(
-    service: Local,
-    order: Order,
-    groups: readonly ProcessId[],
-    root: Place,
-    reason: string,
-  ): Promise<void>;
+  leave(service: Local, order: Order, root: Place, reason: string): Promise<void>;
   /** Adopts a service that was found running, with the parts that the ledger records as down. */
   adopt(service: Local, parts: readonly ServicePart[]): void;
   /** Starts monitoring the resources that should run, and schedules retries for those that failed to start. */
@@ -63,8 +57,7 @@ const PERMISSION = '';
 type Attempt =
   | { readonly is: 'up' }
   | { readonly is: 'interrupted' }
-  | { readonly is: 'down'; readonly why: string }
-  | { readonly is: 'unclear'; readonly why: string };
+  | { readonly is: 'down' | 'unclear'; readonly why: string };
 
 export function createSubtreeRecovery(deps: RecoveryDeps): SubtreeRecovery {
   const { trees, monitoring } = deps;
@@ -108,11 +101,10 @@ export function createSubtreeRecovery(deps: RecoveryDeps): SubtreeRecovery {
     order: Order,
     places: readonly Place[],
     root: Place,
-    problem: string | undefined,
   ): Promise<Attempt> {
-    if (problem !== undefined) return { is: 'down', why: `cannot write the operation journal: ${problem}` };
-    const groups: ProcessId[] = [];
-    const work = deps.work(service, order, groups);
+    const why = whyUnjournaled(order);
+    if (why !== undefined) return { is: 'down', why };
+    const work = deps.work(service, order);
     const wanted = toStart(service, places, root);
     const resources = wanted.map(({ resource }) => resource);
     const result = await startAll(trees, resources, work);
@@ -125,7 +117,7 @@ export function createSubtreeRecovery(deps: RecoveryDeps): SubtreeRecovery {
     }
     // Reaching the restart limit could move the service to a node where the disk's lock has no effect.
     if (result.diskInUse) service.subtrees.restarts.delete(root.name);
-    deps.noteHanging(service, order, groups);
+    work.noteHanging();
     const unclear = await stop(service, root, work);
     if (order.cancel.signal.aborted) return { is: 'interrupted' };
     if (unclear !== undefined) return { is: 'unclear', why: `${result.reason}; ${unclear}` };
@@ -185,7 +177,6 @@ export function createSubtreeRecovery(deps: RecoveryDeps): SubtreeRecovery {
     places: readonly Place[],
     root: Place,
     reason: string,
-    problem: string | undefined,
   ): Promise<string | undefined> {
     const { subtrees } = service;
     const { resource, name } = root;
@@ -198,14 +189,14 @@ export function createSubtreeRecovery(deps: RecoveryDeps): SubtreeRecovery {
     if (choice.after === 'escalate') return `${reason} (restart limit of ${resource.maxRestarts} reached)`;
     const leaves = choice.after === 'leave';
     report(service, root, leaves ? 'leaving' : 'restarting', reason);
-    const unclear = await stop(service, root, deps.work(service, order, []));
+    const unclear = await stop(service, root, deps.work(service, order));
     if (order.cancel.signal.aborted) return undefined;
     const attempt: Attempt =
       unclear !== undefined
         ? { is: 'unclear', why: unclear }
         : leaves
           ? { is: 'down', why: reason }
-          : await start(service, order, places, root, problem);
+          : await start(service, order, places, root);
     switch (attempt.is) {
       case 'interrupted':
         return undefined;
@@ -223,18 +214,12 @@ export function createSubtreeRecovery(deps: RecoveryDeps): SubtreeRecovery {
   }
 
   /** Recovers the enclosing independent resources, nearest first. If all of them escalate, the service fails. */
-  async function recoverFrom(
-    service: Local,
-    order: Order,
-    name: string,
-    reason: string,
-    problem: string | undefined,
-  ): Promise<void> {
+  async function recoverFrom(service: Local, order: Order, name: string, reason: string): Promise<void> {
     const found = find(service, name);
     if (found === undefined) return;
     let why = reason;
     for (const root of found.root.roots) {
-      const further = await recoverOne(service, order, found.places, root, why, problem);
+      const further = await recoverOne(service, order, found.places, root, why);
       service.subtrees.inProgress = [];
       if (further === undefined) return;
       why = further;
@@ -251,20 +236,20 @@ export function createSubtreeRecovery(deps: RecoveryDeps): SubtreeRecovery {
       if (!service.subtrees.failing.has(nearest.name)) service.subtrees.failing.set(nearest.name, message);
       deps.scheduleRecovery(service);
     },
-    async recover(service, order, problem) {
+    async recover(service, order) {
       const { failing } = service.subtrees;
       for (;;) {
         const [next] = failing;
         if (next === undefined || order.cancel.signal.aborted || !isManaged(service)) return;
-        if (!deps.mayRestartResources(service)) {
+        if (!deps.mayRestartResources(service.id)) {
           askAgain(service);
           return;
         }
         failing.delete(next[0]);
-        await recoverFrom(service, order, ...next, problem);
+        await recoverFrom(service, order, ...next);
       }
     },
-    async convalesce(service, order, problem) {
+    async convalesce(service, order) {
       const { subtrees } = service;
       if (!isManaged(service)) return treeFailure('the service is frozen or not running on this node');
       for (const name of [...subtrees.parts.keys()]) {
@@ -275,11 +260,9 @@ export function createSubtreeRecovery(deps: RecoveryDeps): SubtreeRecovery {
         subtrees.restarts.delete(name);
         subtrees.inProgress = subtreeOf(places, root).map((place) => place.name);
         report(service, root, 'restarting', 'requested by an operator');
-        const unclear = await stop(service, root, deps.work(service, order, []));
+        const unclear = await stop(service, root, deps.work(service, order));
         const attempt: Attempt =
-          unclear === undefined
-            ? await start(service, order, places, root, problem)
-            : { is: 'unclear', why: unclear };
+          unclear === undefined ? await start(service, order, places, root) : { is: 'unclear', why: unclear };
         subtrees.inProgress = [];
         if (attempt.is === 'interrupted') return treeFailure('canceled by a stop');
         const critical = root.resource.independent !== 'non-critical';
@@ -295,11 +278,10 @@ export function createSubtreeRecovery(deps: RecoveryDeps): SubtreeRecovery {
       );
       return down.length === 0 ? { ok: true } : treeFailure(down.join('; '));
     },
-    async leave(service, order, groups, root, reason) {
+    async leave(service, order, root, reason) {
       const { active } = service;
       if (active === undefined) return;
-      deps.noteHanging(service, order, groups);
-      const unclear = await stop(service, root, deps.work(service, order, []));
+      const unclear = await stop(service, root, deps.work(service, order));
       const why = unclear === undefined ? reason : `${reason}; ${unclear}`;
       put(service, placesOf(active), root, unclear === undefined ? 'stopped' : 'may-run', why);
     },

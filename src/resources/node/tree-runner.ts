@@ -167,15 +167,11 @@ export async function monitorResource(
   service: string,
   resource: ResourceConfig,
   cancel: AbortSignal,
-  { probe, unseen = false, expected = false, passive = false, leftFor }: ProbeKind,
+  kind: ProbeKind,
 ): Promise<MonitorResult> {
   const { monitors } = await deps.runner.timing(service, resource);
   const timeout = monitors.find(({ depth }) => depth === 0)?.timeout ?? 20_000;
-  return deps.runner.monitor(
-    resource,
-    { service, depth: 0, timeout, probe, unseen, expected, passive, leftFor },
-    cancel,
-  );
+  return deps.runner.monitor(resource, { ...kind, service, depth: 0, timeout }, cancel);
 }
 
 async function runReported(

@@ -9,6 +9,7 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { createLocalServices } from '#src/resources/node/local-services.ts';
 import type { LocalEvent } from '#src/resources/node/local-types.ts';
 import { SILENT } from '#test/host/silent-log.ts';
+import { STANDALONE } from '#test/resources/node/local-fixture.ts';
 import { service } from '#test/resources/service-samples.ts';
 import { LATE, type Reply, SILENCE, scriptLibvirt } from './scripted-libvirt.ts';
 
@@ -88,6 +89,7 @@ function host(attributes: Record<string, string>, initial: Partial<typeof HEALTH
   const events: LocalEvent[] = [];
   const daemon = () =>
     createLocalServices({
+      ...STANDALONE,
       registry: createRegistry([createVmAgent()]),
       ports,
       log: SILENT,

@@ -23,6 +23,30 @@ export interface LocalFixture extends Fixture {
   clearAll(): Promise<void>;
 }
 
+/** The callbacks of a node that has no cluster. */
+export const STANDALONE = {
+  earlier: async () => undefined,
+  mayRestartResources: () => true,
+  mayRepeatStart: () => true,
+  previousOwner: () => undefined,
+  migrates: () => false,
+  migrationEnded: () => false,
+  isUnmanaged: () => false,
+  isGraceful: () => false,
+  isEvacuating: () => false,
+  force: () => new AbortController().signal,
+  hasDeadline: () => false,
+  awaitsShutdown: () => false,
+  isOutdated: () => false,
+  forcedOff: () => {},
+  runsElsewhere: () => false,
+  recordedHere: () => undefined,
+  forbidsPrerequisites: () => undefined,
+  prerequisitesChanged: () => {},
+  maxParallel: () => 8,
+  needsReset: () => {},
+} satisfies Partial<LocalDeps>;
+
 export function makeLocalFixture(): LocalFixture {
   const fixture = makeFixture();
   const events: LocalEvent[] = [];
@@ -32,6 +56,7 @@ export function makeLocalFixture(): LocalFixture {
     events,
     daemon: (services, deps = {}) => {
       const daemon = createLocalServices({
+        ...STANDALONE,
         registry: newRegistry(),
         ports,
         log: SILENT,

@@ -38,8 +38,8 @@ test('a migration postpones a queued restore, and the failure of a running one i
     clock: { now: () => 0, after: () => () => {} },
     migrates: () => migrates,
     isUnmanaged: () => false,
-    forbids: () => undefined,
-    changed: () => {},
+    forbidsPrerequisites: () => undefined,
+    prerequisitesChanged: () => {},
   } as unknown as PrerequisiteDeps);
   keeper.follow(['a', 'b', 'c'].map((id) => ({ ...web(program(id, {})), id })));
   await setImmediate();
@@ -72,8 +72,8 @@ test('failed checks keep the last known fault, and a changed resource is watched
     clock: { now: () => 0, after: () => () => {} },
     migrates: () => false,
     isUnmanaged: () => false,
-    forbids: () => undefined,
-    changed: () => {},
+    forbidsPrerequisites: () => undefined,
+    prerequisitesChanged: () => {},
   } as unknown as PrerequisiteDeps);
   const resource = program('a', {});
   keeper.follow([web(resource)]);
