@@ -1,4 +1,5 @@
 /** The files through which picketd and `picket guest backup` coordinate on the node that runs a guest. */
+import { parseJson } from '#src/base/json.ts';
 import { type Clock, type Files, type Millis, readTextOrEmpty } from '#src/base/ports.ts';
 
 /** The name of QEMU's NBD socket, which distinguishes Picket's backup job from those of other programs. */
@@ -35,11 +36,7 @@ export async function readBackupRecord(
   files: Pick<Files, 'read'>,
   { record }: BackupPaths,
 ): Promise<BackupRecord | undefined> {
-  try {
-    return JSON.parse(await readTextOrEmpty(files, record)) as BackupRecord;
-  } catch {
-    return undefined;
-  }
+  return parseJson<BackupRecord>(await readTextOrEmpty(files, record));
 }
 
 /** A monotonic time that is the same in all processes of a host. */

@@ -136,32 +136,15 @@ function kindOf(type: string): DomainDisk['kind'] {
 }
 
 function sourceOf({ attributes }: XmlNode, kind: DomainDisk['kind']): string {
-  switch (kind) {
-    case 'file':
-      return attributes['file'] ?? '';
-    case 'block':
-      return attributes['dev'] ?? '';
-    case 'volume':
-      return `${attributes['pool'] ?? ''}/${attributes['volume'] ?? ''}`;
-    case 'network':
-      return `${attributes['protocol'] ?? ''}:${attributes['name'] ?? attributes['path'] ?? ''}`;
-    case 'none':
-      return '';
-  }
+  const { file = '', dev = '', pool = '', volume = '', protocol = '', path = '', name = path } = attributes;
+  return { file, block: dev, volume: `${pool}/${volume}`, network: `${protocol}:${name}`, none: '' }[kind];
 }
 
 function networkOf(node: XmlNode): DomainNetwork {
   const source = find(node, 'source')[0]?.attributes ?? {};
-  switch (node.attributes['type']) {
-    case 'bridge':
-      return { kind: 'bridge', source: source['bridge'] ?? '' };
-    case 'network':
-      return { kind: 'network', source: source['network'] ?? '' };
-    case 'direct':
-      return { kind: 'direct', source: source['dev'] ?? '' };
-    default:
-      return { kind: 'other', source: '' };
-  }
+  const kind = node.attributes['type'];
+  if (kind !== 'bridge' && kind !== 'network' && kind !== 'direct') return { kind: 'other', source: '' };
+  return { kind, source: source[kind === 'direct' ? 'dev' : kind] ?? '' };
 }
 
 function filesOf(root: XmlNode): DomainDefinition['files'] {

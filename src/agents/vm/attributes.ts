@@ -63,26 +63,21 @@ export function isAmbiguous(name: string): boolean {
 export function reviewGuest(attributes: Readonly<Record<string, string>>): readonly AttributeFinding[] {
   const text = (name: string): string => attributes[name]?.trim() ?? '';
   const findings: AttributeFinding[] = [];
+  const reject = (...finding: Parameters<typeof wrong>): void => void findings.push(wrong(...finding));
   if (parseFlag(text('use_virsh')) === false)
-    findings.push(
-      wrong('use_virsh', 'use_virsh="0" selects xm, which no longer exists', 'remove the attribute'),
-    );
+    reject('use_virsh', 'use_virsh="0" selects xm, which no longer exists', 'remove the attribute');
   if (isAmbiguous(text('name')))
-    findings.push(
-      wrong(
-        'name',
-        `virsh would interpret the name "${text('name')}" as a domain ID or UUID`,
-        'rename the domain',
-      ),
+    reject(
+      'name',
+      `virsh would interpret the name "${text('name')}" as a domain ID or UUID`,
+      'rename the domain',
     );
   const uri = text('migration_uri');
   if (uri !== '' && uri !== 'auto' && !uri.includes('%s'))
-    findings.push(
-      wrong(
-        'migration_uri',
-        `migration_uri="${uri}" uses the same host for every target`,
-        'use %s in place of the host name',
-      ),
+    reject(
+      'migration_uri',
+      `migration_uri="${uri}" uses the same host for every target`,
+      'use %s in place of the host name',
     );
   // This is only a warning, because released versions accept the file and can run the guest.
   if (/^(?:xenmigr|tcp):/i.test(uri))
@@ -96,15 +91,13 @@ export function reviewGuest(attributes: Readonly<Record<string, string>>): reado
   const mapping = text('migration_mapping');
   const odd = mapping.split(',').find((pair) => mapping !== '' && !/^\s*[^:\s]+:\S+\s*$/.test(pair));
   if (odd !== undefined)
-    findings.push(
-      wrong(
-        'migration_mapping',
-        `"${odd.trim()}" is not in the form NODE:HOST`,
-        'e.g. n01:10.0.1.1,n02:10.0.1.2',
-      ),
+    reject(
+      'migration_mapping',
+      `"${odd.trim()}" is not in the form NODE:HOST`,
+      'e.g. n01:10.0.1.1,n02:10.0.1.2',
     );
   if (Number(text('migrate_bandwidth')) < 0)
-    findings.push(wrong('migrate_bandwidth', 'migrate_bandwidth must be a positive number of MiB/s'));
+    reject('migrate_bandwidth', 'migrate_bandwidth must be a positive number of MiB/s');
   const libvirt = hypervisorUri(attributes);
   const idle = libvirt === undefined ? [] : unsupportedAttributes(attributes, libvirt);
   return [

@@ -7,12 +7,7 @@ import { isBusy } from './job-info.ts';
 /** Returns the job's name, such as `Snapshot`, or undefined if there is no job or libvirt does not respond. */
 export async function busyWith(guest: Guest): Promise<string | undefined> {
   const answer = await guest.call(['domjobinfo', guest.name]);
-  switch (answer.kind) {
-    case 'done':
-      return answer.job !== undefined && isBusy(answer.job) ? answer.job.operation || 'a job' : undefined;
-    case 'refused':
-      return isIncoming(answer) ? 'Incoming migration' : undefined;
-    case 'silent':
-      return undefined;
-  }
+  if (answer.kind === 'refused' && isIncoming(answer)) return 'Incoming migration';
+  const job = answer.kind === 'done' ? answer.job : undefined;
+  return job !== undefined && isBusy(job) ? job.operation || 'a job' : undefined;
 }

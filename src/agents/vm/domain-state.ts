@@ -87,7 +87,7 @@ export function judgeOperatorStop(domain: GuestState, name: string): MonitorResu
     'from snapshot': 'if it stays off, boot it with picket restart',
   }[domain.reason];
   if (remedy === undefined) return undefined;
-  return { status: 'degraded', reason: `the guest is ${stateText(domain)}; ${remedy}` };
+  return degraded(`the guest is ${stateText(domain)}; ${remedy}`);
 }
 
 /** `name` is the guest's name, for use in suggested commands. */
@@ -102,20 +102,15 @@ export function judgeState(domain: GuestState, name: string): MonitorResult {
       };
     case 'running':
       if (domain.state === 'paused')
-        return {
-          status: 'degraded',
-          reason: `the guest is running, but libvirt reports it as ${description}. To correct this, run xl pause ${name}, then virsh resume ${name}`,
-        };
+        return degraded(
+          `the guest is running, but libvirt reports it as ${description}. To correct this, run xl pause ${name}, then virsh resume ${name}`,
+        );
       if (domain.reason !== 'post-copy') return { status: 'running', reason: '' };
-      return {
-        status: 'degraded',
-        reason: 'the guest has migrated here, and its memory is still being transferred',
-      };
+      return degraded('the guest has migrated here, and its memory is still being transferred');
     case 'suspended':
-      return {
-        status: 'degraded',
-        reason: `the guest is ${description}; resume it with virsh ${domain.state === 'paused' ? 'resume' : 'dompmwakeup'} ${name}`,
-      };
+      return degraded(
+        `the guest is ${description}; resume it with virsh ${domain.state === 'paused' ? 'resume' : 'dompmwakeup'} ${name}`,
+      );
     case 'copy':
       return {
         status: 'unknown',
@@ -127,20 +122,18 @@ export function judgeState(domain: GuestState, name: string): MonitorResult {
         reason: `the guest is running on the migration target and still needs memory from this node (${description})`,
       };
     case 'passing':
-      return { status: 'degraded', reason: `the guest is ${description}` };
+      return degraded(`the guest is ${description}`);
     case 'busy':
-      return {
-        status: 'degraded',
-        reason: `the guest is rebooting, shutting down or migrating to this node (${description})`,
-      };
+      return degraded(`the guest is rebooting, shutting down or migrating to this node (${description})`);
     case 'held':
-      return {
-        status: 'degraded',
-        reason: `the guest is ${description}; resume it with virsh resume ${name}`,
-      };
+      return degraded(`the guest is ${description}; resume it with virsh resume ${name}`);
     case 'halted':
       return { status: 'failed', reason: `the guest has halted: ${description}` };
   }
+}
+
+function degraded(reason: string): MonitorResult {
+  return { status: 'degraded', reason };
 }
 
 export function stateText({ state, reason, kind }: GuestState): string {

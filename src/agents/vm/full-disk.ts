@@ -69,12 +69,13 @@ export function createFullDisks(): FullDisks {
       const fullImages = full.flatMap(({ kind, source }) => (kind === 'file' ? source : []));
       const sources = full.length === 0 ? '' : ` (${full.map(({ source }) => source).join(', ')})`;
       const paused = `the guest is paused because there is no space left for disk ${disks.join(', ')}${sources}`;
+      const waiting = (outlook: string): MonitorResult => ({
+        status: 'degraded',
+        reason: `${paused}; ${outlook}`,
+        fullImages,
+      });
       if (held.has(name) || (await operation.ports.files.stat(holdFile(operation))) !== undefined)
-        return {
-          status: 'degraded',
-          reason: `${paused}; it stays paused because it may be a second copy`,
-          fullImages,
-        };
+        return waiting('it stays paused because it may be a second copy');
       // Any error of a backup's scratch space appears as a lack of space on the guest's own disk.
       if (operation.periodic === true)
         await endBackup(guest, "its scratch space has failed or is full, or the guest's storage is full");
@@ -86,11 +87,7 @@ export function createFullDisks(): FullDisks {
         const after = await guest.observe();
         if (after.kind === 'known' && !hasIoError(after)) return judgeState(after.domain, name);
       }
-      return {
-        status: 'degraded',
-        reason: `${paused}; it resumes automatically when there is space`,
-        fullImages,
-      };
+      return waiting('it resumes automatically when there is space');
     },
     async hold(operation) {
       const { files } = operation.ports;

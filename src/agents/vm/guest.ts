@@ -51,8 +51,7 @@ export async function openGuest(operation: Operation): Promise<Guest> {
     cancelled: () => operation.cancel.aborted,
     async observe() {
       // libvirt's previous error is more informative than a timeout.
-      if (left() <= 0 && lastError !== undefined)
-        return { kind: 'silent', message: lastError, missing: false };
+      if (left() <= 0 && lastError !== undefined) return silent(lastError);
       const observation = driver.finalStates
         ? await explainPause(guest, await queryState(guest))
         : await queryStableState(guest);
@@ -137,7 +136,7 @@ async function queryStableState(guest: Guest): Promise<Observation> {
     if (observation.kind !== 'known' || kindOf(observation.domain) === 'running') return observation;
     const { domain } = observation;
     const answer = await guest.call(['domjobinfo', guest.name]);
-    if (answer.kind === 'silent') return { kind: 'silent', message: answer.message, missing: answer.missing };
+    if (answer.kind === 'silent') return silent(answer.message, answer.missing);
     if (answer.kind === 'done' && answer.job !== undefined && isBusy(answer.job))
       return { kind: 'known', domain: { ...domain, kind: 'busy' } };
     observation = await queryState(guest);
@@ -157,24 +156,16 @@ async function isStalePause({ driver, name, operation }: Guest, { state }: Guest
 }
 
 function toObservation(answer: Answer, name: string): Observation {
-  if (isAmbiguous(name)) {
-    const message = `virsh would interpret the name "${name}" as a domain ID or UUID; rename the domain`;
-    return { kind: 'silent', message, missing: false };
-  }
-  switch (answer.kind) {
-    case 'done':
-      if (answer.state !== undefined) return { kind: 'known', domain: answer.state };
-      return {
-        kind: 'silent',
-        message: `unexpected output from virsh domstate: "${answer.stdout.trim()}"`,
-        missing: false,
-      };
-    case 'refused':
-      if (isAbsent(answer)) return { kind: 'absent' };
-      return { kind: 'silent', message: answer.message, missing: false };
-    case 'silent':
-      return { kind: 'silent', message: answer.message, missing: answer.missing };
-  }
+  if (isAmbiguous(name))
+    return silent(`virsh would interpret the name "${name}" as a domain ID or UUID; rename the domain`);
+  if (answer.kind === 'silent') return silent(answer.message, answer.missing);
+  if (answer.kind === 'refused') return isAbsent(answer) ? { kind: 'absent' } : silent(answer.message);
+  if (answer.state !== undefined) return { kind: 'known', domain: answer.state };
+  return silent(`unexpected output from virsh domstate: "${answer.stdout.trim()}"`);
+}
+
+function silent(message: string, missing = false): Observation {
+  return { kind: 'silent', message, missing };
 }
 
 /** Retries for up to `within` ms while libvirt does not respond, because it may be restarting. */

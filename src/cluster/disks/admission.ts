@@ -3,6 +3,7 @@
  * members, so of two concurrent starts, at least one finds the other.
  */
 import { type Millis, pause } from '#src/base/ports.ts';
+import { wrapAgents } from '#src/cluster/base/wrap-agents.ts';
 import type { Agent, AgentRegistry, Operation, OperationResult } from '#src/config/agent.ts';
 import type { DiskUse } from '#src/libvirt/disk-uses.ts';
 import {
@@ -84,16 +85,7 @@ async function firstConflict(
 
 /** Wraps the agents whose resources use disks, so that each start is admitted first. */
 export function guardDisks(agents: AgentRegistry, deps: AdmissionDeps): AgentRegistry {
-  const guarded = new Map<Agent, Agent>();
-  return {
-    types: agents.types,
-    find(type) {
-      const agent = agents.find(type);
-      if (agent?.disks === undefined) return agent;
-      if (!guarded.has(agent)) guarded.set(agent, guard(agent, deps));
-      return guarded.get(agent);
-    },
-  };
+  return wrapAgents(agents, (agent) => (agent.disks === undefined ? agent : guard(agent, deps)));
 }
 
 function guard(agent: Agent, deps: AdmissionDeps): Agent {

@@ -1,5 +1,6 @@
 /** Derives the users of disks from cluster.xml, the guests' definitions and the ledger. */
 import { readTree } from '#src/base/xml/tree.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { guestRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { AgentRegistry } from '#src/config/agent.ts';
@@ -18,10 +19,8 @@ export interface ConfiguredUser extends DiskUser {
   readonly isEnabled: boolean;
 }
 
-export interface ConfiguredUsersDeps {
-  readonly self: NodeId;
+export interface ConfiguredUsersDeps extends Pick<NodeContext, 'self' | 'ledger'> {
   readonly agents: AgentRegistry;
-  readonly ledger: () => Ledger;
   /** Returns the definition of a guest, if this node can get it. Absent on a node without libvirt. Never rejects. */
   readonly definitionOf: ((guest: ResourceConfig) => Promise<string | undefined>) | undefined;
 }

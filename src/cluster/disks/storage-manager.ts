@@ -3,6 +3,7 @@
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Monitor } from '#src/cluster/base/monitor.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import { wrapAgents } from '#src/cluster/base/wrap-agents.ts';
 import { inMaintenance } from '#src/cluster/ledger/directive-records.ts';
 import { unchecked } from '#src/cluster/ledger/fitness-records.ts';
 import type { StorageFault } from '#src/cluster/ledger/health-records.ts';
@@ -104,17 +105,7 @@ export function createStorageManager(deps: StorageManagerDeps): StorageManager {
       }),
       ...watch.lowOnSpace().map((facts) => condition('storage.low', facts)),
     ],
-    guard(agents) {
-      const guarded = new Map<Agent, Agent>();
-      return {
-        types: agents.types,
-        find(type) {
-          const agent = agents.find(type);
-          if (agent !== undefined && !guarded.has(agent)) guarded.set(agent, guard(agent));
-          return agent && guarded.get(agent);
-        },
-      };
-    },
+    guard: (agents) => wrapAgents(agents, guard),
   };
 }
 

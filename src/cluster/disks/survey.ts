@@ -1,7 +1,7 @@
 /** Collects the users of disks from all nodes, and compares their disks on this host. */
 import { type Millis, waitAtMost } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
+import type { NodeId } from '#src/membership/types.ts';
 import {
   type DiskConflict,
   type DiskUser,
@@ -12,9 +12,7 @@ import { type DiskIdentities, portable } from '#src/preflight/disks/identity.ts'
 import type { LocalUsers } from './local-users.ts';
 import { type ConfiguredUsers, recordedOn } from './recorded-users.ts';
 
-export interface DiskSurveyDeps extends Pick<NodeContext, 'clock' | 'config' | 'rpc'> {
-  readonly self: NodeId;
-  readonly ledger: () => Ledger;
+export interface DiskSurveyDeps extends Pick<NodeContext, 'self' | 'ledger' | 'clock' | 'config' | 'rpc'> {
   readonly configured: ConfiguredUsers;
   readonly local: LocalUsers;
   readonly identities: DiskIdentities;

@@ -28,9 +28,8 @@ export interface FenceAgentRunsDeps extends FenceHelperDeps {
   readonly clock: Clock;
 }
 
-export interface FenceAgentRunsParts extends Pick<NodeContext, 'clock' | 'config' | 'membership'> {
-  readonly node: Pick<NodeDeps, 'self' | 'ports' | 'log' | 'events' | 'catalog'>;
-  readonly liveness: FenceHelperDeps['liveness'];
+export interface FenceAgentRunsParts extends NodeContext, Pick<FenceHelperDeps, 'liveness'> {
+  readonly node: Pick<NodeDeps, 'catalog'>;
 }
 
 export function createFenceAgentRuns(deps: FenceAgentRunsDeps): FenceAgentRuns {
@@ -66,26 +65,17 @@ export function createFenceAgentRuns(deps: FenceAgentRunsDeps): FenceAgentRuns {
 }
 
 /** Creates the tracker for a node. The helper's agents run only after the stall check has passed. */
-export function fenceAgentRunsOf({
-  node,
-  config,
-  membership,
-  liveness,
-  clock,
-}: FenceAgentRunsParts): FenceAgentRuns {
-  const { ports, log, catalog, events, self } = node;
+export function fenceAgentRunsOf(parts: FenceAgentRunsParts): FenceAgentRuns {
+  const { ports, config, membership } = parts;
+  const { catalog } = parts.node;
   const confirmed = (): Promise<void> | undefined => membership().stallCheck.confirmed();
   return createFenceAgentRuns({
-    self: self.id,
-    config,
-    clock,
+    ...parts,
     confirmed,
-    liveness,
     silentFor: (id) => membership().peer(id)?.silentFor ?? Infinity,
     agreement: () => membership().agreement,
     restarting: () => membership().state === 'restarting',
-    ports: { ...ports, commands: confirmedCommands(ports.commands, confirmed), confirmed, log, catalog },
-    emit: (event) => events.emit(event),
+    ports: { ...ports, commands: confirmedCommands(ports.commands, confirmed), confirmed, catalog },
     deadtime: () => config().heartbeat.deadtime,
   });
 }

@@ -17,11 +17,11 @@ import type { Agreement } from '#src/membership/agreement.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
+import { fenceEvent } from './messages.ts';
 
 type FenceCommand = Extract<Request, { type: 'fence' }>;
 
-export interface FenceHelperDeps extends Pick<NodeContext, 'config' | 'emit'> {
-  readonly self: NodeId;
+export interface FenceHelperDeps extends Pick<NodeContext, 'self' | 'config' | 'emit'> {
   readonly agreement: () => Agreement;
   /** See StallCheck.confirmed. */
   readonly confirmed: () => Promise<void> | undefined;
@@ -77,17 +77,10 @@ export function createFenceHelper(deps: FenceHelperDeps): FenceHelper {
 
   function observe({ name, fence }: NodeConfig, id: string, by: string, progress: FenceProgress): void {
     if (progress.type !== 'shot') return;
-    const { method, device, action } = progress;
-    const agent =
+    const agentOf = (method: string, device: string): string =>
       fence.find((one) => one.name === method)?.devices.find((one) => one.name === device)?.agent ?? '';
-    const message = `sending "${action}" for ${name} to ${device} (method ${method}), requested by ${by}`;
-    deps.emit({
-      name: 'fence.shot',
-      node: name,
-      failover: id,
-      message,
-      data: { method, device, agent, action },
-    });
+    const event = fenceEvent(progress, { node: name, failover: id, agentOf, now: deps.ports.clock.wall() });
+    if (event !== undefined) deps.emit({ ...event, message: `${event.message}, requested by ${by}` });
   }
 
   async function turnOff(node: NodeConfig, request: RoundRequest, by: string): Promise<RoundResult> {
@@ -135,7 +128,8 @@ export function createFenceHelper(deps: FenceHelperDeps): FenceHelper {
       if (command.step === 'power-on') return turnOn(request, command);
       const by = nameOfNode(nodes, from.id);
       const result = await turnOff(node, request, by);
-      if (result.kind === 'failed') return { ...emptyReply(command), ok: false, ...failureOf(result) };
+      if (result.kind === 'failed')
+        return { ...emptyReply(command), device: result.device, reason: result.reason };
       const { method, evidence, verified, powerOn, agentMs, shotMs } = result;
       return { ...emptyReply(command), ok: true, method, evidence, verified, powerOn, agentMs, shotMs };
     },
@@ -151,13 +145,6 @@ export function createFenceHelper(deps: FenceHelperDeps): FenceHelper {
       await Promise.allSettled([...attempts].map(({ over }) => over));
     },
   };
-}
-
-function failureOf({ device, reason }: Extract<RoundResult, { kind: 'failed' }>): {
-  readonly device: string;
-  readonly reason: string;
-} {
-  return { device, reason };
 }
 
 function emptyReply({ epoch }: FenceCommand): Extract<Reply, { type: 'fenced' }> {

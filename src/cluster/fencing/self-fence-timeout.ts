@@ -159,28 +159,21 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
 /** The last recorded state of the wait. */
 type WaitState = 'nothing' | 'silent' | 'heard' | 'unanswered' | 'unarmed' | 'untested' | 'independent';
 
-function nextState(recorded: WaitState, isHeard: boolean, isOverdue: boolean): WaitState {
+function nextState(recorded: WaitState, isHeard: boolean, isOverdue: boolean): Exclude<WaitState, 'nothing'> {
   if (recorded === 'unanswered') return recorded;
   if (!isHeard) return 'silent';
   return isOverdue ? 'unanswered' : 'heard';
 }
 
-function textFor(recorded: WaitState, name: string, by = ''): string {
-  switch (recorded) {
-    case 'unarmed':
-      return `${name} has not reported a suitable armed watchdog, so a timeout cannot prove that it is off`;
-    case 'untested':
-      return `the watchdog of ${name} has not passed a drill, so a timeout cannot prove that ${name} is off`;
-    case 'independent':
-      return `${name} may have continued on its own without relying on its watchdog, so a timeout cannot prove that it is off`;
-    case 'heard':
-      return `${by} still receives heartbeats from ${name}, which may rejoin`;
-    case 'unanswered':
-      return `${name} sends heartbeats but has not rejoined; they are no longer acknowledged, so that its watchdog resets it`;
-    case 'silent':
-    case 'nothing':
-      return `${name} will be reset by its watchdog, unless it is running no services`;
-  }
+function textFor(recorded: Exclude<WaitState, 'nothing'>, name: string, by = ''): string {
+  return {
+    unarmed: `${name} has not reported a suitable armed watchdog, so a timeout cannot prove that it is off`,
+    untested: `the watchdog of ${name} has not passed a drill, so a timeout cannot prove that ${name} is off`,
+    independent: `${name} may have continued on its own without relying on its watchdog, so a timeout cannot prove that it is off`,
+    heard: `${by} still receives heartbeats from ${name}, which may rejoin`,
+    unanswered: `${name} sends heartbeats but has not rejoined; they are no longer acknowledged, so that its watchdog resets it`,
+    silent: `${name} will be reset by its watchdog, unless it is running no services`,
+  }[recorded];
 }
 
 function evidence(terms: WatchdogTerms, span: Millis): string {

@@ -3,6 +3,7 @@
  * exchanged with the other nodes. The agent itself is unaware of this.
  */
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import { wrapAgents } from '#src/cluster/base/wrap-agents.ts';
 import type { Agent, AgentRegistry, Operation, OperationResult } from '#src/config/agent.ts';
 
 type Run = (operation: Operation) => Promise<OperationResult>;
@@ -26,16 +27,7 @@ export function guardGuests(
   lifecycle: () => GuestLifecycle,
 ): AgentRegistry {
   if (guestsDirectory === undefined) return agents;
-  const found = agents.find('vm');
-  if (found === undefined) return agents;
-  const guarded = guard(found, lifecycle);
-  return {
-    types: agents.types,
-    find: (type) => {
-      const agent = agents.find(type);
-      return agent === found ? guarded : agent;
-    },
-  };
+  return wrapAgents(agents, (agent) => (agent === agents.find('vm') ? guard(agent, lifecycle) : agent));
 }
 
 function guard(agent: Agent, lifecycle: () => GuestLifecycle): Agent {

@@ -3,6 +3,7 @@
  * hook, update a guest before it starts, and record the guest's state before it stops or moves.
  */
 import { type Millis, pause, waitAtMost } from '#src/base/ports.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { isTakingOver } from '#src/cluster/ledger/takeover.ts';
@@ -11,7 +12,6 @@ import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { type DiskImage, diskImages } from '#src/libvirt/disk-images.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { defineHere, definitionFile, libvirtOf, runsHere } from '#src/preflight/guests/local-definition.ts';
 import { onlyResource } from '#src/resources/migratable.ts';
 import type { DeviceCheck } from './device-check.ts';
@@ -25,10 +25,8 @@ import type { SyncResult } from './sync-guest.ts';
 import { detachSnapshots } from './sync-state.ts';
 import type { Synchronizer } from './synchronizer.ts';
 
-export interface GuestLifecycleDeps {
-  readonly self: NodeId;
+export interface GuestLifecycleDeps extends Pick<NodeContext, 'self' | 'ledger'> {
   readonly config: () => Pick<ClusterConfig, 'services'>;
-  readonly ledger: () => Ledger;
   readonly notes: GuestNotes;
   readonly devices: Pick<DeviceCheck, 'refusal'>;
   /** The cluster's definition of a guest, if there is one. Never rejects. */

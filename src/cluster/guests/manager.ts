@@ -121,27 +121,15 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   const kept = (): ReadonlyMap<string, KeptGuest> => guestsOf(config());
   const { model } = deps.disks;
   const liveXml = (guest: string): string | undefined => model.guests().get(guest)?.live;
-  const devices = createDeviceCheck({
-    nodeName: node.self.name,
-    ledger,
-    provided: (guest) => providedFor(config(), guest),
-    identities: deps.disks.identities,
-    commands: node.ports.commands,
-    clock,
-    files,
-  });
-  const deletedOf = (guest: string, live: string | undefined, maxAge?: Millis): Promise<readonly string[]> =>
-    deletedImages(
-      { nodeName: node.self.name, ledger, identities: deps.disks.identities, clock, files },
-      guest,
-      live,
-      maxAge,
-    );
+  const host = { ...node.ports, nodeName: node.self.name, ledger, identities: deps.disks.identities };
+  const devices = createDeviceCheck({ ...host, provided: (guest) => providedFor(config(), guest) });
+
   /** A second round confirms a finding, because a block job may just have switched the disk and deleted its former image. */
   async function deletedNow(guest: string): Promise<readonly string[]> {
-    if ((await deletedOf(guest, liveXml(guest))).length === 0) return [];
+    if ((await deletedImages(host, guest, liveXml(guest))).length === 0) return [];
     const round = await waitAtMost(clock, CONFIRM_TIMEOUT, synchronizer.sync(guest, 'flush'));
-    return deletedOf(
+    return deletedImages(
+      host,
       guest,
       round === undefined || round.silent !== undefined ? liveXml(guest) : round.local?.live,
     );
@@ -228,7 +216,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     ledger,
     store,
     devices,
-    deleted: (guest) => deletedOf(guest, liveXml(guest), RECENT),
+    deleted: (guest) => deletedImages(host, guest, liveXml(guest), RECENT),
   });
   const installers = createInstallers();
   let reported = model.guests();

@@ -1,9 +1,10 @@
 /** Exchanges the state of guests with the other members, and records it in the ledger. */
 
 import { checksum } from '#src/base/checksum.ts';
-import { type Clock, type Millis, pause } from '#src/base/ports.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import { factReport } from '#src/cluster/base/cluster-rpc.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
   guestKey,
   guestRecord,
@@ -13,16 +14,13 @@ import {
   type UsageRecord,
   usageRecord,
 } from '#src/cluster/ledger/guest-records.ts';
-import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
+import type { Ledger, Member } from '#src/membership/types.ts';
 
-export interface PeersDeps {
+export interface PeersDeps extends Pick<NodeContext, 'epoch' | 'ledger' | 'clock'> {
   readonly nodeName: string;
   /** The other members of the active view. */
   readonly members: () => readonly Member[];
-  readonly epoch: () => Epoch | undefined;
-  readonly ledger: () => Ledger;
   readonly rpc: () => Pick<ClusterRpc, 'ask' | 'sendReport'>;
-  readonly clock: Clock;
 }
 
 /** The digests that a member's ledger has for a guest. */

@@ -5,19 +5,18 @@
  */
 
 import type { GuestVerdict } from '#src/api/types/guest-results.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { needsCleanup, whyOf } from '#src/cluster/services/clean-up.ts';
 import { type Advice, advise, messageOf } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
+import type { Ledger } from '#src/membership/types.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
-export interface GuardContext {
+export interface GuardContext extends Pick<NodeContext, 'self' | 'nodeName'> {
   readonly config: Pick<ClusterConfig, 'services' | 'nodes'>;
-  readonly self: NodeId;
-  readonly nodeName: (id: NodeId) => string;
   readonly ledger: Ledger;
   /** Why this node cannot trust its state and must not start anything. Undefined if it can. */
   readonly doubt: string | undefined;

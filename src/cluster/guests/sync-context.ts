@@ -2,20 +2,18 @@
 
 import { checksum } from '#src/base/checksum.ts';
 import type { Files, Host } from '#src/base/ports.ts';
-import type { EventFields } from '#src/cluster/base/event-log.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { guestRecord, type Part } from '#src/cluster/ledger/guest-records.ts';
 import type { LibvirtModel } from '#src/libvirt/model.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
+import type { NodeId } from '#src/membership/types.ts';
 import type { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import type { Baselines } from './baselines.ts';
 import type { DeviceCheck } from './device-check.ts';
 import type { Peers } from './peers.ts';
 import type { TextStore } from './text-store.ts';
 
-export interface SyncDeps {
-  readonly self: NodeId;
+export interface SyncDeps extends Pick<NodeContext, 'self' | 'ledger' | 'emit'> {
   readonly nodeName: string;
-  readonly ledger: () => Ledger;
   readonly store: TextStore;
   readonly peers: Peers;
   readonly model: LibvirtModel;
@@ -28,7 +26,6 @@ export interface SyncDeps {
   };
   /** Whether all nodes run this release. */
   readonly isUpgraded: () => boolean;
-  readonly emit: (event: EventFields) => void;
 }
 
 /**
@@ -51,6 +48,13 @@ export interface SyncContext extends SyncDeps {
   readonly maySupply: boolean;
   /** The reading and the records with which the passwords and the snapshots were last synchronized. */
   readonly basis?: readonly unknown[] | undefined;
+}
+
+export interface PartResult {
+  /** Why the local libvirt lacks the newest version. */
+  readonly notApplied?: string | undefined;
+  /** Why the cluster lacks the newest version. */
+  readonly notPublished?: string | undefined;
 }
 
 /** The maximum size of a guest's snapshot metadata or firmware state, in bytes. It must fit into one message. */

@@ -16,17 +16,13 @@ import { writtenSource } from '#src/libvirt/disk-uses.ts';
 import { definitionWithPasswords, type LocalGuest, readGuest } from '#src/libvirt/read-guest.ts';
 import { guardedConsoles, withPasswords } from '#src/preflight/guests/console-passwords.ts';
 import { defineHere } from '#src/preflight/guests/local-definition.ts';
-import { publish, type SyncContext, unavailable } from './sync-context.ts';
+import { type PartResult, publish, type SyncContext, unavailable } from './sync-context.ts';
 import { recordedPasswords } from './sync-passwords.ts';
 import { attachedDisks, definitionAction, differingDisks, outdatedDisks, usedDisks } from './sync-rules.ts';
 
-export interface DefinitionResult {
+export interface DefinitionResult extends PartResult {
   /** The guest as libvirt has it afterwards; undefined when it is not defined here. */
   readonly local: LocalGuest | undefined;
-  /** Why the local libvirt lacks the newest definition. */
-  readonly notApplied?: string | undefined;
-  /** Why the cluster lacks the newest definition. */
-  readonly notPublished?: string | undefined;
 }
 
 /** `superseded` is true when this node ran the guest and another node has run it since. */

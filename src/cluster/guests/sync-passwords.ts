@@ -13,13 +13,11 @@ import {
   passwordsOf,
   withPasswords,
 } from '#src/preflight/guests/console-passwords.ts';
-import { publish, type SyncContext } from './sync-context.ts';
+import { type PartResult, publish, type SyncContext } from './sync-context.ts';
 
-export interface PasswordsResult {
-  readonly notApplied?: string | undefined;
+export interface PasswordsResult extends PartResult {
   /** With `notApplied`: each console has some other password, so the guest may start. */
   readonly isClosed?: true;
-  readonly notPublished?: string | undefined;
 }
 
 /** Undefined if the cluster has no record, or if no member has its content. */

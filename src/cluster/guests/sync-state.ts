@@ -11,7 +11,7 @@ import { isUnsupported } from '#src/libvirt/refusal.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import { withPasswordsOf } from '#src/preflight/guests/console-passwords.ts';
 import { firmwarePaths, readFirmware, writeFirmware } from '#src/preflight/guests/firmware-state.ts';
-import { publish, type SyncContext, unavailable } from './sync-context.ts';
+import { type PartResult, publish, type SyncContext, unavailable } from './sync-context.ts';
 
 interface Snapshot {
   readonly kind: 'snapshot' | 'checkpoint';
@@ -89,16 +89,11 @@ export async function detachSnapshots(context: SyncContext): Promise<string | un
   );
 }
 
-export interface FirmwareResult {
-  readonly notApplied?: string | undefined;
-  readonly notPublished?: string | undefined;
-}
-
 export async function syncFirmware(
   context: SyncContext,
   { definition, live }: LocalGuest,
   ranLast: boolean,
-): Promise<FirmwareResult> {
+): Promise<PartResult> {
   const { guest, purpose, baselines, ports } = context;
   const paths = firmwarePaths(live ?? definition);
   const record = guestRecord(context.ledger(), guest, 'firmware');

@@ -5,21 +5,20 @@
  */
 
 import { checksum } from '#src/base/checksum.ts';
-import type { Clock, Files, Log, Millis } from '#src/base/ports.ts';
+import type { Clock, Files, Millis } from '#src/base/ports.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
 import { guestRecord, PARTS, type Part } from '#src/cluster/ledger/guest-records.ts';
 import type { Ledger } from '#src/membership/types.ts';
 
-export interface TextStoreDeps {
+export interface TextStoreDeps extends Pick<NodeContext, 'ledger' | 'log'> {
   /** A directory that survives a reboot. */
   readonly directory: string;
   readonly files: Pick<Files, 'read' | 'writeDurably' | 'makeDirectory' | 'remove' | 'list'>;
-  readonly ledger: () => Ledger;
   /** The names of the managed guests. */
   readonly guests: () => Iterable<string>;
   /** Returns a text from another member, or undefined when none has it. Never rejects. */
   readonly fetch: (digest: string) => Promise<string | undefined>;
   readonly clock: Pick<Clock, 'now'>;
-  readonly log: Log;
 }
 
 export interface TextStore {

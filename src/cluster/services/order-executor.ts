@@ -16,7 +16,7 @@ import type { LocalServices, TreeResult } from '#src/resources/node/local-types.
 import { treeFailure } from '#src/resources/node/tree-runner.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
 import type { LocalState, ServiceEntry } from '#src/resources/service-entry.ts';
-import type { Operation } from '#src/wire/frame-types.ts';
+import { type Operation, setFlags } from '#src/wire/frame-types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import { createForcedOffReports } from './forced-off-reports.ts';
 import { createPartReports } from './part-reports.ts';
@@ -115,21 +115,10 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
     if (report !== undefined) await report;
     // The operation was not attempted, so it has not failed and the coordinator may retry.
     if (!result.ok && result.dropped) return refuse(result.reason, operation === 'start');
-    const reason = result.ok ? '' : result.reason;
-    const moved = !result.ok && result.movedAway && { movedAway: true as const };
-    const inUse = !result.ok && result.diskInUse && { diskInUse: true as const };
-    return {
-      type: 'performed',
-      epoch,
-      ok: result.ok,
-      reason,
-      state: local.localState(service),
-      ...moved,
-      ...inUse,
-      ...(!result.ok && result.leftRunning && { leftRunning: true as const }),
-      ...(result.ok && result.handover && { handover: result.handover }),
-      ...(result.ok && result.pausedFor !== undefined && { pausedFor: result.pausedFor }),
-    };
+    const reply = { type: 'performed', epoch, state: local.localState(service) } as const;
+    if (result.ok) return { ...reply, ...result, reason: '' };
+    const flags = setFlags(result, ['movedAway', 'diskInUse', 'leftRunning']);
+    return { ...reply, ok: false, reason: result.reason, ...flags };
   }
 
   function executeQueued(

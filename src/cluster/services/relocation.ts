@@ -71,12 +71,8 @@ export function createRelocation(deps: MovingDeps): Relocation {
           ? pausedUntil(entry, entry.unsteady?.node ?? 0, placedAt)
           : undefined;
         const paused = movesPausedUntil(entry, placedAt);
-        return [
-          ...(paused !== undefined ? [paused] : []),
-          ...(restart !== undefined ? [restart] : []),
-          ...(failback !== undefined && failback > now ? [failback] : []),
-          ...(retry !== undefined ? [retry] : []),
-        ];
+        const future = failback !== undefined && failback > now ? failback : undefined;
+        return [paused, restart, future, retry].filter((at) => at !== undefined);
       });
       const left = timesLeft();
       const again = deps.missed() === undefined ? [] : [now + MISSED_AGAIN_MS];
