@@ -13,7 +13,7 @@ const BUDGETS = [
   {
     what: 'the lines of the safety code',
     size: () => linesOf(sources.filter(({ path }) => SAFETY_CODE.includes(path))),
-    most: 30_350,
+    most: 30_200,
     slack: 200,
   },
   {
