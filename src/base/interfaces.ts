@@ -35,13 +35,12 @@ export async function listInterfaces(
   const detailed = await list(LIST_ADDRESSES);
   if (detailed === '') return undefined;
   const found = parseInterfaces(detailed);
-  if (found.length > 0) return found;
-  // Some versions of iproute2 print the details of a tunnel as invalid JSON. Only that interface loses its details.
-  const intact = (detailed.match(ENTRY) ?? []).flatMap((one) => parseInterfaces(`[${one}]`));
+  if (found.length > 0 && parseJson(detailed) !== undefined) return found;
   const plain = parseInterfaces(await list(LIST_ADDRESSES.filter((one) => one !== '-details')));
-  return plain.length === 0 ? undefined : plain.map((one) => findInterface(intact, one.name) ?? one);
+  return plain.length === 0 ? undefined : plain.map((one) => findInterface(found, one.name) ?? one);
 }
 
+/** Some versions of iproute2 print the details of a tunnel as invalid JSON. Only that interface is then omitted. */
 export function parseInterfaces(json: string): Interfaces {
   return listOf(json).flatMap((each) => {
     const { ifname, flags, addr_info: addresses, address, permaddr, mtu, master, link, linkinfo } = each;
@@ -73,6 +72,6 @@ function addressOf(entry: unknown): InterfaceAddress | undefined {
 }
 
 function listOf(json: string): readonly Record<string, unknown>[] {
-  const parsed = parseJson(json);
+  const parsed = parseJson(json) ?? json.match(ENTRY)?.map((one) => parseJson(one));
   return Array.isArray(parsed) ? parsed.filter((each) => typeof each === 'object' && each !== null) : [];
 }

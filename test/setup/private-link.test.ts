@@ -69,6 +69,13 @@ test('a bridge on one host is enough to exclude a network', () => {
   expect(replicationNetwork(sharedNetworks(hosts), hosts, [])).toBe('a');
 });
 
+test('invalid details of a tunnel hide no other interface', () => {
+  const address = (local) => `"flags":["UP"],"addr_info":[{"local":"${local}","prefixlen":24}]`;
+  const tunnel = `{"ifindex":1,"ifname":"vx0","linkinfo":{"info_data":{"id":1 fan-map }},${address('10.0.1.1')}}`;
+  const bridge = `{"ifindex":2,"ifname":"br0","linkinfo":{"info_kind":"bridge"},${address('10.0.2.1')}}`;
+  expect([...parseLinkUses(`[${tunnel},${bridge}]\n`)]).toEqual([['10.0.2.1', { bridge: 'br0' }]]);
+});
+
 test.each(['', 'null', '[null, 1, {"addr_info": 1}]', '[{'])(
   'the output %j of ip has no addresses',
   (text) => {
