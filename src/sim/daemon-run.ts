@@ -68,7 +68,7 @@ export interface WorldParts {
   readonly readTimer: ReadTimer;
   readonly memory: MemoryWorld;
   readonly bridges: Pick<Bridges, 'taps' | 'modelsOf'>;
-  /** See DataDisks.kernelFiles. */
+  /** See DrbdWorld.kernelFiles. */
   readonly blockFiles: () => ReadonlyMap<string, string>;
   /** Creates the resource agents of one daemon. */
   readonly agents: () => AgentRegistry;

@@ -10,6 +10,8 @@ type Disk = 'UpToDate' | 'Consistent' | 'Outdated' | 'Inconsistent';
 export interface Side {
   /** The host has the resource's file and volume. */
   isDefined: boolean;
+  /** `drbdadm outdate` fails. */
+  cannotOutdate?: boolean;
   up: boolean;
   role: 'Primary' | 'Secondary';
   disk: Disk;
@@ -20,12 +22,6 @@ export interface Side {
   frozen: boolean;
   /** The connection is lost, but DRBD waits for the disk before it calls the handler or reconnects. */
   closing: boolean;
-  /** The disk was stalled when the connection was lost, so it may lack the Outdated mark. */
-  stalled: boolean;
-  /** The peer has continued although this copy is UpToDate, so only the ledger prevents its use. */
-  needsBar: boolean;
-  /** The guest's write that waits for a disk. `disks` lists the nodes that have not completed it. */
-  pending: { readonly since: Millis; readonly disks: Set<number> } | undefined;
   /** Whether this side allows two Primaries. */
   twoPrimaries: boolean;
   /** This side does not try to connect until `adjust` or `connect` is run. */
@@ -39,12 +35,10 @@ export interface Side {
   peerOutdated: boolean;
   /** Metadata: the copy has started a new data generation since the last connection. */
   diverged: boolean;
-  /** Acknowledged writes that this copy has. */
+  /** Acknowledged writes that this copy has. Only the tests count them. */
   data: number;
   /** This side has been up since the last connection, so it considers itself up to date. */
   stayedUp: boolean;
-  /** An operator has chosen this copy with `use-data`. It becomes the current data as soon as it is used. */
-  chosen: boolean;
   /** The state changes in the kernel log. Only those that involve a lost or diskless peer are simulated. */
   log: string[];
 }
@@ -73,10 +67,6 @@ export interface Device extends DeviceUse {
   verifying: boolean;
   /** Percent of a resync in progress. */
   resync: number | undefined;
-  /** One side continued after a false fence result. Violations are excused until reconnection with a working device. */
-  excused: boolean;
-  /** An operator has chosen a copy since the last connection, so a split brain is expected. */
-  decided: boolean;
   /** When DRBD will detect a pending change in connectivity, if there is one. */
   noticesAt: Millis | undefined;
 }
@@ -94,8 +84,6 @@ export function newDevice(name: string, use: DeviceUse): Device {
     noticesAt: undefined,
     era: 0,
     written: 0,
-    excused: false,
-    decided: false,
   };
 }
 
@@ -109,9 +97,6 @@ function newSide(): Side {
     missing: false,
     frozen: false,
     closing: false,
-    stalled: false,
-    needsBar: false,
-    pending: undefined,
     twoPrimaries: false,
     standAlone: false,
     discardMine: false,
@@ -119,9 +104,12 @@ function newSide(): Side {
     diverged: false,
     data: 0,
     stayedUp: false,
-    chosen: false,
     log: [],
   };
+}
+
+export function sideOf({ sides }: Device, node: number): Side {
+  return sides[node - 1] as Side;
 }
 
 /** Drops the kernel's state of a copy, and leaves its disk in the state in which it will attach. */
@@ -132,19 +120,9 @@ export function detach(side: Side): void {
   side.role = 'Secondary';
   side.frozen = false;
   side.closing = false;
-  side.pending = undefined;
   side.twoPrimaries = false;
   side.standAlone = false;
   side.discardMine = false;
-}
-
-/** Makes a copy that an operator has chosen the current data. From now on, using the other copy violates S6. */
-export function applyChoice(device: Device, side: Side): void {
-  if (!side.chosen) return;
-  side.chosen = false;
-  device.decided = true;
-  device.written += 1;
-  side.data = device.written;
 }
 
 /** Whether both copies have changes that only an operator can discard. */

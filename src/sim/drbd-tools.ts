@@ -1,6 +1,6 @@
 /** Simulates `drbdadm` and `drbdsetup` with the messages and exit codes of DRBD 8.4. */
 import type { DrbdWorld } from './drbd.ts';
-import type { Device, Side } from './drbd-device.ts';
+import { type Device, type Side, sideOf } from './drbd-device.ts';
 import type { Program, Run } from './processes.ts';
 import type { Dice } from './random.ts';
 
@@ -27,7 +27,7 @@ export function drbdPrograms(
         const device = command === 'outdate' ? world.devices[Number(minor)] : undefined;
         const execute = (): void => (device ? change(world, node, device, run) : setup(world, node, run));
         run.after(device ? dice.between(10, 60) : dice.between(3, 15), () =>
-          world.disks.whenUnlocked(node, execute),
+          world.whenUnlocked(node, execute),
         );
       },
     ],
@@ -46,37 +46,28 @@ export function drbdPrograms(
           return;
         }
         run.after(dice.between(10, 60), () => {
-          if (device === undefined || !world.side(device, node).isDefined)
+          if (device === undefined || !sideOf(device, node).isDefined)
             run.exit(1, '', 'not defined in your config (for this host).');
-          else world.disks.whenUnlocked(node, () => change(world, node, device, run));
+          else world.whenUnlocked(node, () => change(world, node, device, run));
         });
       },
     ],
   ]);
 }
 
-/** A state change takes effect immediately, but its command returns only when the metadata has been written. */
 function change(world: DrbdWorld, node: number, device: Device, run: Run): void {
   const { args } = run.command;
-  const stateOf = ({ role, disk }: Side): string => `${role} ${disk}`;
-  const before = stateOf(world.side(device, node));
-  const isDelayed = world.isDelayed(device, node);
-  const lock = (): void => world.disks.lock(node, world.devices.indexOf(device));
-  // A detach first waits for the requests in flight.
-  if (isDelayed && args[0] === 'detach') lock();
-  world.disks.whenUnlocked(node, () => {
-    void drbdadm(world, node, device, args).then((refusal) => {
-      if (isDelayed && stateOf(world.side(device, node)) !== before) lock();
-      world.disks.whenUnlocked(node, () => run.exit(refusal?.code ?? 0, '', refusal?.message));
-      world.changed();
-    });
-  });
+  world.change(
+    { device, node, command: args[0] },
+    () => drbdadm(world, node, device, args),
+    (refusal) => run.exit(refusal?.code ?? 0, '', refusal?.message),
+  );
 }
 
 function kernelLog(world: DrbdWorld, node: number): string {
   return world.devices
     .flatMap((device, minor) =>
-      world.side(device, node).log.map((change) => `drbd ${device.name}/0 drbd${minor}: ${change}`),
+      sideOf(device, node).log.map((change) => `drbd ${device.name}/0 drbd${minor}: ${change}`),
     )
     .join('\n');
 }
@@ -90,8 +81,8 @@ function setup(world: DrbdWorld, node: number, run: Run): void {
 
 function down(world: DrbdWorld, node: number, run: Run): void {
   const device = world.devices.find(({ name }) => name === run.command.args[1]);
-  const isUp = device !== undefined && world.side(device, node).up;
-  const isHeld = isUp && world.isUsed(device, node);
+  const isUp = device !== undefined && sideOf(device, node).up;
+  const isHeld = isUp && world.writer(device, node) !== undefined;
   if (isUp && !isHeld) world.down(device, node);
   run.exit(isHeld ? REFUSED : 0, '', isHeld ? HELD.message : '');
   world.changed();
@@ -109,8 +100,8 @@ export async function drbdadm(
   device: Device,
   [command, option]: readonly string[],
 ): Promise<Refusal | undefined> {
-  const mine = world.side(device, node);
-  const peer = world.side(device, 3 - node);
+  const mine = sideOf(device, node);
+  const peer = sideOf(device, 3 - node);
   /** A connected peer adopts the option. */
   const allow = (allowed: boolean): Refusal | undefined => {
     const bothPrimary = device.connected && mine.role === 'Primary' && peer.role === 'Primary';
@@ -145,11 +136,11 @@ export async function drbdadm(
       }
       return promote(world, node, device);
     case 'secondary':
-      if (world.isUsed(device, node)) return HELD;
+      if (world.writer(device, node) !== undefined) return HELD;
       mine.role = 'Secondary';
       return undefined;
     case 'outdate':
-      if (world.outdateFails(node)) return { code: 20, message: 'drbdsetup: Permission denied' };
+      if (mine.cannotOutdate) return { code: 20, message: 'drbdsetup: Permission denied' };
       // The kernel reports success for a connected copy, but leaves it UpToDate.
       if (device.connected) return undefined;
       if (mine.role === 'Primary') return refused('(-2) Need access to UpToDate data');
@@ -158,7 +149,7 @@ export async function drbdadm(
     case 'detach':
       return world.detachDisk(device, node) ? undefined : refused('(-2) Need access to UpToDate data');
     case 'resume-io':
-      if (mine.frozen) world.resume(device, node);
+      if (mine.frozen && world.accept(device, node, 'outdated')) world.continueAlone(device, mine);
       return undefined;
     default:
       return { code: 1, message: 'unknown command' };
@@ -166,8 +157,8 @@ export async function drbdadm(
 }
 
 async function promote(world: DrbdWorld, node: number, device: Device): Promise<Refusal | undefined> {
-  const mine = world.side(device, node);
-  const peer = world.side(device, 3 - node);
+  const mine = sideOf(device, node);
+  const peer = sideOf(device, 3 - node);
   if (mine.role === 'Primary') return undefined;
   const wasConnected = device.connected;
   const isAlone = !wasConnected || !(await world.ping(device));
@@ -192,7 +183,7 @@ async function promote(world: DrbdWorld, node: number, device: Device): Promise<
     if (!isOff || wasConnected) return refused('(-7) Refusing to be Primary while peer is not outdated');
   }
   mine.role = 'Primary';
-  if (isAlone) world.goOn(device, node);
+  if (isAlone) world.continueAlone(device, mine);
   return undefined;
 }
 
@@ -204,24 +195,13 @@ const HELD = refused('(-12) Device is held open by someone');
 const BOTH =
   'r0: Failure: (164) Can not clear allow_two_primaries while\nthere a both nodes primary in the cluster';
 
-function diskOf({ dead, missing, disk }: Side): string {
+export function diskOf({ dead, missing, disk }: Side): string {
   return dead || missing ? 'Diskless' : disk;
 }
 
-/** Only the volumes that are closing their connection are simulated. */
-export function procDrbd({ devices }: DrbdWorld, node: number): string {
-  const lines = devices.flatMap(({ sides }, minor) => {
-    const one = sides[node - 1];
-    return one?.closing
-      ? ` ${minor}: cs:NetworkFailure ro:${one.role}/Unknown ds:${diskOf(one)}/DUnknown`
-      : [];
-  });
-  return lines.join('\n');
-}
-
 function statusText(world: DrbdWorld, device: Device, node: number): readonly string[] {
-  const mine = world.side(device, node);
-  const peer = world.side(device, 3 - node);
+  const mine = sideOf(device, node);
+  const peer = sideOf(device, 3 - node);
   if (!mine.up) return [];
   const head = `${device.name} role:${mine.role} suspended:${mine.frozen ? 'fencing' : 'no'}\n  volume:0 minor:${world.devices.indexOf(device)} disk:${diskOf(mine)}\n`;
   const withPeer = (connection: string, role: string, volume: string): readonly string[] => [

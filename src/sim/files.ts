@@ -12,16 +12,9 @@ export interface DiskParts {
   readonly dice: Dice;
   readonly life: Life;
   readonly processes: Processes;
-  /** See DataDisks.kernelFiles. */
+  /** See DrbdWorld.kernelFiles. */
   readonly blockFiles?: () => ReadonlyMap<string, string>;
 }
-
-/** The duration of an fsync on a disk with a write cache. */
-const MIN_SYNC_MS = 1;
-const MAX_SYNC_MS = 3;
-/** The duration of an fsync on a failing disk. */
-const MIN_SLOW_MS = 200;
-const MAX_SLOW_MS = 4_000;
 
 const BLOCK_FILES = /^\/(proc\/(diskstats|drbd)|sys\/class\/block)/;
 
@@ -41,56 +34,25 @@ export function createFiles({ disk, timeline, dice, life, processes, blockFiles 
     return disk.files.get(path)?.now ?? (text === undefined ? undefined : Buffer.from(text));
   }
 
-  /** Runs `work` after the sync delay. If the daemon exits first, the write completes or not at random. */
   function synced(path: string, data: Uint8Array, work: () => void): Promise<void> {
     // A daemon that has exited must not start writes, even if its promises are still pending.
     if (life.over) return new Promise(() => {});
-    const inMemory = path.startsWith('/run/');
-    if (disk.writes === 'fail' && !inMemory)
-      return life.bound(Promise.reject(new HostError('EIO', `cannot write ${path}: input/output error`)));
-    if (disk.writes === 'read-only' && !inMemory)
-      return life.bound(
-        Promise.reject(new HostError('EROFS', `cannot write ${path}: read-only file system`)),
-      );
-    const { promise, resolve, reject } = Promise.withResolvers<void>();
-    const write = inMemory ? undefined : disk.begin(path, data);
-    let pending = true;
-    const finish = (): void => {
-      if (!pending) return;
-      pending = false;
-      write?.end();
-      try {
-        work();
-        life.enter(resolve, 'input');
-      } catch (error) {
-        life.enter(() => reject(error), 'input');
-      }
-    };
-    if (disk.writes === 'hang' && !inMemory) disk.afterHang(finish);
-    else if (disk.writes === 'slow' && !inMemory)
-      timeline.after(dice.between(MIN_SLOW_MS, MAX_SLOW_MS), finish);
-    // A probe takes a fixed time, so that it does not shift the random numbers of a scenario.
-    else if (path.endsWith('.probe')) timeline.after(MIN_SYNC_MS, finish);
-    else timeline.after(dice.between(MIN_SYNC_MS, MAX_SYNC_MS), finish);
-    life.onEnd(() => {
-      if (!pending) return;
-      // A write that will be torn must remain in progress.
-      if (!(disk.tears && life.abrupt)) {
-        if (dice.chance(0.5)) finish();
-        write?.end();
-      }
-      pending = false;
-    });
-    return promise;
+    const refusal = disk.refusal(path);
+    if (refusal !== undefined) return life.bound(Promise.reject(refusal));
+    return new Promise((resolve, reject) =>
+      disk.sync({ path, data, timeline, dice, life }, () => {
+        try {
+          work();
+          life.enter(resolve, 'input');
+        } catch (error) {
+          life.enter(() => reject(error), 'input');
+        }
+      }),
+    );
   }
 
   function extendNow(extend: () => void): Promise<void> {
     return life.over ? new Promise(() => {}) : life.bound(Promise.resolve().then(extend));
-  }
-
-  function checkRoom(path: string, more: number): void {
-    if (disk.room !== Infinity && !path.startsWith('/run/') && disk.used() + more > disk.room)
-      throw new HostError('ENOSPC', `cannot write ${path}: no space left on device`);
   }
 
   return {
@@ -98,7 +60,7 @@ export function createFiles({ disk, timeline, dice, life, processes, blockFiles 
     writeDurably: (path, data) =>
       synced(path, data, () => {
         // Both the old and the new file take up space until the rename.
-        checkRoom(path, data.byteLength);
+        disk.checkRoom(path, data.byteLength);
         disk.put(path, data);
       }),
     async reserve(sizes) {
@@ -106,7 +68,7 @@ export function createFiles({ disk, timeline, dice, life, processes, blockFiles 
       if (missing[0] === undefined) return;
       await synced(missing[0], RESERVE, () => {
         for (const path of missing) {
-          checkRoom(path, RESERVE.byteLength);
+          disk.checkRoom(path, RESERVE.byteLength);
           disk.put(path, RESERVE);
         }
       });
@@ -118,7 +80,7 @@ export function createFiles({ disk, timeline, dice, life, processes, blockFiles 
     },
     append(path, data, { sync }) {
       const extend = (): void => {
-        checkRoom(path, data.byteLength);
+        disk.checkRoom(path, data.byteLength);
         disk.extend(path, data, sync);
       };
       return sync ? synced(path, data, extend) : extendNow(extend);

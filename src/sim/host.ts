@@ -3,73 +3,16 @@
  * simulated ports. Either the whole host or only its daemon can stall.
  */
 import { HostError, type Log, type Millis } from '#src/base/ports.ts';
-import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
-import { createSimBmcTimer, type SimBmcTimer } from './bmc-timer.ts';
+import { SimBmcTimer } from './bmc-timer.ts';
 import { type DaemonHooks, runDaemon, WATCHDOG_TEST, type WorldParts } from './daemon-run.ts';
-import { createDisk, type Disk } from './disk.ts';
+import { Disk } from './disk.ts';
 import { runKeeper } from './keeper.ts';
 import { createLife, type Life } from './life.ts';
 import type { SimulatedNode } from './node.ts';
 import { createProcesses, type Processes } from './processes.ts';
+import type { Dice } from './random.ts';
 import { createStallGate, type StallGate } from './stall-gate.ts';
-import { createSimWatchdog, passedDrill, type SimWatchdog } from './watchdog.ts';
-
-/** A host as its power supply sees it. */
-export interface Powered {
-  readonly id: number;
-  readonly name: string;
-  readonly powered: boolean;
-  /** Whether the host has mains power, regardless of whether it is powered on. */
-  readonly mains: boolean;
-  /** Identifies the daemon that runs on the host. */
-  readonly daemon: object | undefined;
-  /** The watchdog timer of the host's BMC; undefined while none runs. */
-  bmcTimer(): BmcTimer | undefined;
-  /** `fence` means that the fence device powered the host off. Otherwise mains power is lost. */
-  powerOff(how?: 'mains' | 'fence'): void;
-  powerOn(): void;
-}
-
-export interface SimHost extends Powered {
-  readonly disk: Disk;
-  readonly processes: Processes;
-  /** The daemon, while one runs and has read its disk. */
-  readonly daemon: SimulatedNode | undefined;
-  /** Whether a daemon process exists. */
-  readonly hasDaemon: boolean;
-  /** When a daemon last ran on this host: the current time while one runs, or -Infinity before the first. */
-  readonly lastLife: Millis;
-  readonly paused: boolean;
-  /** Whether the kernel is running and responds to other hosts. */
-  readonly answers: boolean;
-  /** Whether the daemon is stalled, alone or with its host. */
-  readonly still: boolean;
-  /** When the host or its daemon was last stalled: now during a stall, or -Infinity if never. */
-  readonly lastStill: Millis;
-  readonly losses: number;
-  readonly bmcWatchdog: SimBmcTimer;
-  readonly watchdog: SimWatchdog;
-  /** Installs a new system on an empty disk. */
-  reinstall(): void;
-  /** Starts the daemon of a host that is up and has none running. */
-  startDaemon(): void;
-  /** Kills the daemon with SIGKILL, leaving programs and services running. systemd restarts it after `restartAfter`. */
-  killDaemon(restartAfter?: Millis): void;
-  restartDaemon(): void;
-  /** Leaves the cluster and stops the daemon. If the node may not leave, resolves with the reason and keeps running. */
-  leave(): Promise<string | undefined>;
-  /** `systemctl stop picket`. The node leaves as soon as nothing prevents it. */
-  leaveWhenPossible(): Promise<void>;
-  /** Performs a reboot that an operator requested through the daemon. The node leaves the cluster first. */
-  reboot(byWatchdog?: boolean): Promise<void>;
-  pause(ms: Millis): void;
-  stopDaemon(ms: Millis): void;
-  /** Resumes a stalled host or daemon. */
-  wake(): void;
-  jump(by: Millis): void;
-  /** A host is installed with a watchdog that has passed its drill. This omits the drill, and must precede the boot. */
-  skipWatchdogDrill(): void;
-}
+import { passedDrill, type Reset, SimWatchdog, type WatchdogParts } from './watchdog.ts';
 
 export interface HostDeps extends WorldParts {
   readonly logOf: (who: string) => Log;
@@ -77,23 +20,13 @@ export interface HostDeps extends WorldParts {
   readonly bootTime?: ((node: number) => Millis) | undefined;
   /** Records a ground-truth event. */
   readonly fact?: (text: string) => void;
-  readonly cannotStart?: (error: HostError) => void;
-  /** Called when a daemon process begins. */
-  readonly began?: (life: Life) => DaemonHooks;
-  /** Called with each new daemon before it starts. */
-  readonly made?: (daemon: SimulatedNode) => void;
-  /** A watchdog that once passed its drill has expired, but nothing resets the host. A fence by timeout is then a false proof. */
-  readonly resetMissed?: () => void;
-  /** The watchdog resets the host now. */
-  readonly bitten?: () => void;
   /** Called when a power loss terminates everything on the host. */
   readonly powerLost: () => void;
-  readonly rebooting?: () => void;
-  /** Called when a power loss leaves a partially written file. */
-  readonly torn?: (path: string) => void;
   /** Called when the daemon fails with an unexpected error. */
   readonly failed: (error: unknown) => void;
 }
+
+export type Hardware = Pick<SimHost, 'disk' | 'watchdog' | 'bmcWatchdog'>;
 
 /** The wall clock at the start of the simulation. */
 export const EPOCH_MS = 1_800_000_000_000;
@@ -105,280 +38,278 @@ export const RESTART_MS = 1_000;
 /** Time after which a daemon that does not stop is killed. */
 const STOP_TIMEOUT_MS = 10_000;
 
-export function createHost(deps: HostDeps): SimHost {
-  const { self, timeline, fact: note = () => {} } = deps;
-  const { network } = deps.sessions;
-  const dice = deps.dice.fork();
-  const disk = createDisk();
-  let hasPassedDrill = true;
-  let isInDrill = false;
-  disk.put(WATCHDOG_TEST, passedDrill());
-  const hostGate = createStallGate(timeline);
-  const processes = createProcesses(timeline, deps.programs, hostGate);
-  const watchdog = createSimWatchdog(
-    timeline,
-    (by) => {
-      note(by === 'hardware' ? `the watchdog resets ${self.name}` : `${self.name} resets itself in software`);
-      hasPassedDrill ||= isInDrill && by === 'hardware';
-      deps.bitten?.();
-      host.powerOff('fence');
-      host.powerOn();
-    },
-    () => hostGate.still,
-    () => {
-      if (hasPassedDrill) deps.resetMissed?.();
-    },
-    (lease) => {
-      keeperLife = createLife([hostGate]);
-      runKeeper(deps, keeperLife, lease).catch(deps.failed);
-    },
-  );
-  const bmc = createSimBmcTimer(timeline, watchdog);
-  let powered = false;
-  let mains = false;
-  let booted = false;
-  let boots = 0;
-  let losses = 0;
-  let bootId = '';
-  let wallAtStart = EPOCH_MS;
-  let lastLife = -Infinity;
-  let lastStill = -Infinity;
-  let daemonGate: StallGate | undefined;
-  let life: Life | undefined;
-  let keeperLife: Life | undefined;
-  let daemon: SimulatedNode | undefined;
+export class SimHost {
+  readonly id: number;
+  readonly name: string;
+  readonly disk: Disk;
+  readonly watchdog: SimWatchdog;
+  readonly bmcWatchdog: SimBmcTimer;
+  readonly processes: Processes;
+  protected readonly deps: HostDeps;
+  protected readonly dice: Dice;
+  protected wallAtStart: Millis = EPOCH_MS;
+  readonly #hostGate: StallGate;
+  #powered = false;
+  #booted = false;
+  #boots = 0;
+  #losses = 0;
+  #bootId = '';
+  #daemonGate: StallGate | undefined;
+  #life: Life | undefined;
+  #keeperLife: Life | undefined;
+  #daemon: SimulatedNode | undefined;
 
-  function end(how: 'killed' | 'power-lost'): void {
-    if (life !== undefined) lastLife = timeline.now;
-    if (life?.still === true) lastStill = timeline.now;
-    life?.end(how);
-    daemonGate?.forget();
-    isInDrill = false;
-    life = undefined;
-    daemon = undefined;
+  constructor(deps: HostDeps) {
+    const { self, timeline } = deps;
+    this.id = self.id;
+    this.name = self.name;
+    this.deps = deps;
+    this.dice = deps.dice.fork();
+    this.#hostGate = createStallGate(timeline);
+    this.processes = createProcesses(timeline, deps.programs, this.#hostGate);
+    const hardware = this.createHardware({
+      timeline,
+      reset: (by) => this.reset(by),
+      isPaused: () => this.paused,
+      runKeeper: (lease) => {
+        this.#keeperLife = createLife([this.#hostGate]);
+        runKeeper(deps, this.#keeperLife, lease).catch(deps.failed);
+      },
+    });
+    this.disk = hardware.disk;
+    this.watchdog = hardware.watchdog;
+    this.bmcWatchdog = hardware.bmcWatchdog;
+    this.disk.put(WATCHDOG_TEST, passedDrill());
   }
 
-  function begin(): void {
-    const gate = createStallGate(timeline);
-    const mine = createLife([hostGate, gate]);
-    life = mine;
-    daemonGate = gate;
+  get powered(): boolean {
+    return this.#powered;
+  }
+
+  /** How often the host has lost power. */
+  get losses(): number {
+    return this.#losses;
+  }
+
+  /** The daemon, while one runs and has read its disk. */
+  get daemon(): SimulatedNode | undefined {
+    return this.#daemon;
+  }
+
+  /** Whether a daemon process exists. */
+  get hasDaemon(): boolean {
+    return this.#life !== undefined;
+  }
+
+  /** Whether the kernel is running and responds to other hosts. */
+  get answers(): boolean {
+    return this.#booted && !this.paused;
+  }
+
+  /** Whether the whole host is stalled. */
+  get paused(): boolean {
+    return this.#hostGate.still;
+  }
+
+  /** Whether the daemon is stalled, alone or with its host. */
+  get still(): boolean {
+    return this.#life?.still ?? this.paused;
+  }
+
+  /** A host is installed with a watchdog that has passed its drill. This omits the drill, and must precede the boot. */
+  skipWatchdogDrill(): void {
+    this.disk.files.delete(WATCHDOG_TEST);
+  }
+
+  powerOff(): void {
+    if (!this.#powered) return;
+    this.deps.fact?.(`${this.name} loses power`);
+    this.#powered = false;
+    this.#booted = false;
+    this.#losses++;
+    this.#boots++;
+    this.end('power-lost');
+    this.#keeperLife?.end('power-lost');
+    this.#hostGate.forget();
+    for (const part of [this.watchdog, this.bmcWatchdog, this.processes]) part.powerLost();
+    this.dropWrites();
+    this.deps.powerLost();
+  }
+
+  powerOn(): void {
+    if (this.#powered) return;
+    const { sessions, bootTime, fact } = this.deps;
+    this.#powered = true;
+    sessions.network.hostChanged();
+    this.#bootId = Buffer.from(this.dice.bytes(16)).toString('hex');
+    this.#boots++;
+    fact?.(`${this.name} powers on`);
+    this.#inThisBoot(bootTime?.(this.id) ?? this.dice.between(MIN_BOOT_MS, MAX_BOOT_MS), () =>
+      this.#hostGate.pass(() => {
+        this.#booted = true;
+        this.startDaemon();
+      }),
+    );
+  }
+
+  /** Starts the daemon of a host that is up and has none running. */
+  startDaemon(): void {
+    if (!this.#booted || this.hasDaemon) return;
+    const { deps } = this;
+    deps.fact?.(`${this.name} starts its daemon`);
+    this.#daemonGate = createStallGate(deps.timeline);
+    const life = createLife([this.#hostGate, this.#daemonGate]);
+    this.#life = life;
     const parts = {
       ...deps,
-      hooks: deps.began?.(mine) ?? {},
-      dice,
-      disk,
-      processes,
-      bootId,
-      wallAtStart: () => wallAtStart,
-      log: deps.logOf(self.name),
-      watchdogs: watchdog.port(mine),
-      localBmc: bmc.port(mine),
-      restart: () => host.restartDaemon(),
-      reboot: (byWatchdog: boolean) => void host.reboot(byWatchdog),
-      exit: (poweroff: boolean) => (poweroff ? host.powerOff() : void stopped(daemon)),
+      hooks: this.hooksFor(life),
+      dice: this.dice,
+      disk: this.disk,
+      processes: this.processes,
+      bootId: this.#bootId,
+      wallAtStart: () => this.wallAtStart,
+      log: deps.logOf(this.name),
+      watchdogs: this.watchdog.port(life),
+      localBmc: this.bmcWatchdog.port(life),
+      restart: () => this.restartDaemon(),
+      reboot: (byWatchdog: boolean) => void this.reboot(byWatchdog),
+      exit: (poweroff: boolean) => (poweroff ? this.powerOff() : void this.stop(this.#daemon)),
     };
-    const made = (node: SimulatedNode): void => {
-      daemon = node;
-      deps.made?.(node);
+    runDaemon(parts, life, (node) => this.adopt(node)).catch((error: unknown) =>
+      error instanceof HostError ? this.cannotStart(error, life) : deps.failed(error),
+    );
+  }
+
+  /** Kills the daemon with SIGKILL, leaving programs and services running. systemd restarts it after `restartAfter`. */
+  killDaemon(restartAfter?: Millis): void {
+    this.deps.fact?.(`${this.name}'s daemon is killed`);
+    this.end('killed');
+    if (restartAfter !== undefined) this.#startLater(restartAfter);
+  }
+
+  restartDaemon(): void {
+    const life = this.#life;
+    if (life === undefined) return;
+    this.deps.fact?.(`${this.name}'s daemon is restarted`);
+    const stop = (): void => {
+      if (this.#life !== life) return;
+      this.end('killed');
+      this.#startLater(RESTART_MS);
     };
-    runDaemon(parts, mine, made).catch((error: unknown) => {
-      if (!(error instanceof HostError) || isOneLinkFine(error)) return deps.failed(error);
-      deps.cannotStart?.(error);
-      if (life === mine) end('killed');
-      startLater(RESTART_MS);
-    });
-  }
-
-  /** Whether the daemon failed to bind one link although another works, which must not prevent it from starting. */
-  function isOneLinkFine({ message }: HostError): boolean {
-    const links = [...self.addresses.keys()];
-    const binds = (link: number): boolean => network.interfaces.errorOf(self.id, link, 'bind') === undefined;
-    return message.startsWith('cannot bind') && links.some(binds);
-  }
-
-  function startLater(delay: Millis): void {
-    const boot = boots;
-    timeline.after(delay, () => {
-      if (boot === boots) hostGate.pass(() => host.startDaemon());
-    });
-  }
-
-  async function stopped(left: SimulatedNode | undefined): Promise<void> {
-    await left?.stop();
-    if (left !== undefined && daemon === left) end('killed');
-  }
-
-  function resume(gate: StallGate | undefined): void {
-    if (gate?.still !== true) return;
-    lastStill = timeline.now;
-    note(`${self.name} resumes`);
-    gate.end();
-    network.hostChanged();
-  }
-
-  const host: SimHost = {
-    id: self.id,
-    name: self.name,
-    disk,
-    processes,
-    bmcWatchdog: bmc,
-    bmcTimer: bmc.timer,
-    watchdog,
-    skipWatchdogDrill() {
-      hasPassedDrill = false;
-      disk.files.delete(WATCHDOG_TEST);
-    },
-    get powered() {
-      return powered;
-    },
-    get mains() {
-      return mains;
-    },
-    get daemon() {
-      return daemon;
-    },
-    get hasDaemon() {
-      return life !== undefined;
-    },
-    get lastLife() {
-      return life === undefined ? lastLife : timeline.now;
-    },
-    get answers() {
-      return booted && !hostGate.still;
-    },
-    get paused() {
-      return hostGate.still;
-    },
-    get still() {
-      return life === undefined ? hostGate.still : life.still;
-    },
-    get lastStill() {
-      return host.still ? timeline.now : lastStill;
-    },
-    get losses() {
-      return losses;
-    },
-    powerOff(how = 'mains') {
-      if (how === 'mains') mains = false;
-      if (!powered) return;
-      note(`${self.name} loses power`);
-      powered = false;
-      booted = false;
-      losses++;
-      boots++;
-      end('power-lost');
-      keeperLife?.end('power-lost');
-      hostGate.forget();
-      watchdog.powerLost();
-      bmc.powerLost();
-      processes.powerLost();
-      disk.powerLost(dice, (path) => deps.torn?.(path));
-      deps.powerLost();
-    },
-    powerOn() {
-      mains = true;
-      if (powered) return;
-      powered = true;
-      network.hostChanged();
-      bootId = Buffer.from(dice.bytes(16)).toString('hex');
-      const boot = ++boots;
-      note(`${self.name} powers on`);
-      timeline.after(deps.bootTime?.(self.id) ?? dice.between(MIN_BOOT_MS, MAX_BOOT_MS), () => {
-        if (!powered || boot !== boots) return;
-        hostGate.pass(() => {
-          booted = true;
-          host.startDaemon();
-        });
-      });
-    },
-    reinstall() {
-      host.powerOff();
-      note(`${self.name} is reinstalled`);
-      disk.wipe();
-      if (hasPassedDrill) disk.put(WATCHDOG_TEST, passedDrill());
-      host.powerOn();
-    },
-    startDaemon() {
-      if (!booted || life !== undefined) return;
-      note(`${self.name} starts its daemon`);
-      begin();
-    },
-    killDaemon(restartAfter) {
-      note(`${self.name}'s daemon is killed`);
-      end('killed');
-      if (restartAfter !== undefined) startLater(restartAfter);
-    },
-    restartDaemon() {
-      const mine = life;
-      if (mine === undefined) return;
-      note(`${self.name}'s daemon is restarted`);
-      const stop = (): void => {
-        if (life !== mine) return;
-        end('killed');
-        startLater(RESTART_MS);
-      };
-      // The daemon first announces its restart to the other nodes.
-      const announced = daemon?.restarting();
-      if (announced === undefined) return stop();
+    // The daemon first announces its restart to the other nodes.
+    const announced = this.#daemon?.restarting();
+    if (announced === undefined) stop();
+    else {
       announced.then(stop, stop);
-      timeline.after(STOP_TIMEOUT_MS, stop);
-    },
-    async leave() {
-      const leaving = daemon;
-      const refusal = await leaving?.leave();
-      if (refusal === undefined) await stopped(leaving);
-      return refusal;
-    },
-    async leaveWhenPossible() {
-      const leaving = daemon;
-      await leaving?.leaveWhenPossible(() => {});
-      await stopped(leaving);
-    },
-    async reboot(byWatchdog = false) {
-      const leaving = daemon;
-      const refusal = await leaving?.leave();
-      if (leaving === undefined || daemon !== leaving) return;
-      if (refusal !== undefined) return leaving.notRebooted(refusal);
-      if (byWatchdog) {
-        await leaving.stop();
-        note(`${self.name} tests its watchdog`);
-        isInDrill = true;
-        note(`${self.name} keeps running: ${await leaving.testWatchdog()}`);
-        if (daemon === leaving) host.killDaemon(RESTART_MS);
-        return;
-      }
-      note(`${self.name} reboots`);
-      deps.rebooting?.();
-      host.powerOff();
-      host.powerOn();
-    },
-    pause(ms) {
-      if (!powered || hostGate.still) return;
-      note(`${self.name} stalls`);
-      hostGate.begin();
-      network.hostChanged();
-      const boot = boots;
-      timeline.after(ms, () => {
-        if (boot === boots) resume(hostGate);
-      });
-    },
-    stopDaemon(ms) {
-      const gate = daemonGate;
-      if (life === undefined || gate === undefined || gate.still) return;
-      note(`${self.name}'s daemon stalls`);
-      gate.begin();
-      timeline.after(ms, () => {
-        if (daemonGate === gate) resume(gate);
-      });
-    },
-    wake() {
-      resume(hostGate);
-      resume(daemonGate);
-    },
-    jump(by) {
-      wallAtStart += by;
-    },
-  };
-  return host;
+      this.deps.timeline.after(STOP_TIMEOUT_MS, stop);
+    }
+  }
+
+  /** `systemctl stop picket`. The node leaves as soon as nothing prevents it. */
+  async leaveWhenPossible(): Promise<void> {
+    const leaving = this.#daemon;
+    await leaving?.leaveWhenPossible(() => {});
+    await this.stop(leaving);
+  }
+
+  /** Performs a reboot that an operator requested through the daemon. The node leaves the cluster first. */
+  async reboot(byWatchdog = false): Promise<void> {
+    const leaving = this.#daemon;
+    const refusal = await leaving?.leave();
+    if (leaving === undefined || this.#daemon !== leaving) return;
+    if (refusal !== undefined) leaving.notRebooted(refusal);
+    else await this.restartSystem(leaving, byWatchdog);
+  }
+
+  pause(ms: Millis): void {
+    if (!this.#powered || this.paused) return;
+    this.deps.fact?.(`${this.name} stalls`);
+    this.#hostGate.begin();
+    this.deps.sessions.network.hostChanged();
+    this.#inThisBoot(ms, () => this.resume(this.#hostGate));
+  }
+
+  stopDaemon(ms: Millis): void {
+    const gate = this.#daemonGate;
+    if (!this.hasDaemon || gate === undefined || gate.still) return;
+    this.deps.fact?.(`${this.name}'s daemon stalls`);
+    gate.begin();
+    this.deps.timeline.after(ms, () => {
+      if (this.#daemonGate === gate) this.resume(gate);
+    });
+  }
+
+  /** Resumes a stalled host or daemon. */
+  wake(): void {
+    this.resume(this.#hostGate);
+    this.resume(this.#daemonGate);
+  }
+
+  /** The constructor calls this, before a subclass has its fields. */
+  protected createHardware(parts: WatchdogParts): Hardware {
+    return {
+      disk: new Disk(),
+      watchdog: new SimWatchdog(parts),
+      bmcWatchdog: new SimBmcTimer(parts.timeline),
+    };
+  }
+
+  protected hooksFor(_life: Life): DaemonHooks {
+    return {};
+  }
+
+  /** Called with each new daemon before it starts. */
+  protected adopt(daemon: SimulatedNode): void {
+    this.#daemon = daemon;
+  }
+
+  protected cannotStart(_error: HostError, life: Life): void {
+    if (this.#life === life) this.end('killed');
+    this.#startLater(RESTART_MS);
+  }
+
+  protected reset(_by: Reset): void {
+    this.powerOff();
+    this.powerOn();
+  }
+
+  /** Only a drill uses the watchdog, and `picket simulate` has no drills. */
+  protected async restartSystem(_left: SimulatedNode, _byWatchdog: boolean): Promise<void> {
+    this.powerOff();
+    this.powerOn();
+  }
+
+  protected dropWrites(): void {
+    this.disk.powerLost();
+  }
+
+  protected end(how: 'killed' | 'power-lost'): void {
+    this.#life?.end(how);
+    this.#daemonGate?.forget();
+    this.#life = undefined;
+    this.#daemon = undefined;
+  }
+
+  protected async stop(left: SimulatedNode | undefined): Promise<void> {
+    await left?.stop();
+    if (left !== undefined && this.#daemon === left) this.end('killed');
+  }
+
+  protected resume(gate: StallGate | undefined): void {
+    if (gate?.still !== true) return;
+    this.deps.fact?.(`${this.name} resumes`);
+    gate.end();
+    this.deps.sessions.network.hostChanged();
+  }
+
+  #inThisBoot(delay: Millis, fn: () => void): void {
+    const boot = this.#boots;
+    this.deps.timeline.after(delay, () => {
+      if (boot === this.#boots) fn();
+    });
+  }
+
+  #startLater(delay: Millis): void {
+    this.#inThisBoot(delay, () => this.#hostGate.pass(() => this.startDaemon()));
+  }
 }

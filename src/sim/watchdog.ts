@@ -17,8 +17,6 @@ import { encodeTestState } from '#src/cluster/quorum/watchdog-test.ts';
 import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
 
-/** The BMC timer as a watchdog, which self-fencing must refuse. Any other path is an onboard watchdog. */
-export const BMC_WATCHDOG = '/dev/watchdog-bmc';
 /** The interval of the feeder process. */
 const FEEDER_MS: Millis = 200;
 
@@ -31,275 +29,227 @@ export function passedDrill(identity = IDENTITY): Uint8Array {
   });
 }
 
-/** The resets that work: the watchdog's own, and the one in software that replaces it (host/watchdog/reset-timer.ts). */
-export type WorkingResets = 'both' | 'hardware' | 'software' | 'nothing';
+/** A reset in software replaces the watchdog's own (host/watchdog/reset-timer.ts). */
+export type Reset = 'hardware' | 'software';
 
-export interface SimWatchdog {
-  /** Stops the watchdog until the next feeding if it runs in the BMC, and returns whether it did. */
-  loseTimer(): boolean;
-  /** The watchdog as one run of the daemon sees it. */
-  port(life: Life): Watchdogs;
-  /** Sets how long each later write and close blocks, as with a busy BMC. A call takes effect when it completes. */
-  setLatency(ms: Millis): void;
-  setResets(working: WorkingResets): void;
-  /** Kills the feeder process, if there is one. */
-  killFeeder(): void;
-  /** Stops the watchdog after a power loss. */
-  powerLost(): void;
+export interface WatchdogParts {
+  readonly timeline: Timeline;
+  /** Called when the watchdog is not fed in time. */
+  readonly reset: (by: Reset) => void;
+  /** While the host is paused, so are its processes. */
+  readonly isPaused: () => boolean;
+  readonly runKeeper: (lease: KeptLease) => void;
 }
 
-interface Feeder {
+export interface Device {
+  readonly path: string;
+  readonly timeout: Millis;
+}
+
+export interface Feeder {
+  readonly device: Device;
   cancel: Cancel;
-  feed(): void;
-  restart(): Feeder;
 }
 
-/**
- * `onExpire` is called when the watchdog is not fed in time, or `onMissed` if no reset works. While the host `isPaused`, so
- * are its processes.
- */
-export function createSimWatchdog(
-  timeline: Timeline,
-  onExpire: (by: 'hardware' | 'software') => void,
-  isPaused: () => boolean,
-  onMissed: () => void = () => {},
-  runKeeper?: (lease: KeptLease) => void,
-): SimWatchdog {
-  let cancel: Cancel = () => {};
-  let holder: Life | undefined;
-  let isInBmc = false;
-  let latency: Millis = 0;
-  /** The calls to the device, in order. The first one is in progress. */
-  const calls: (() => void)[] = [];
-  let cancelCall: Cancel = () => {};
-  let feeder: Feeder | undefined;
-  let killed: Feeder | undefined;
-  let wasFeederMissing = false;
+export class SimWatchdog {
+  protected readonly parts: WatchdogParts;
+  protected feeder: Feeder | undefined;
+  #cancel: Cancel = () => {};
+  #holder: Life | undefined;
   /** The end of the feeder's lease. */
-  let deadline: Millis = -Infinity;
-  let resets: WorkingResets = 'both';
-  let cancelReset: Cancel = () => {};
-  let resetAt: Millis | undefined;
+  #deadline: Millis = -Infinity;
+  #cancelReset: Cancel = () => {};
+  #resetAt: Millis | undefined;
+  #keeper: { settings: object | undefined } | undefined;
+  readonly #grants = new Map<string, Millis>();
 
-  let keeper: { settings: object | undefined } | undefined;
-  const grants = new Map<string, Millis>();
-  const keyOf = ({ peer, direction }: KeeperGrant): string => direction + peer;
+  constructor(parts: WatchdogParts) {
+    this.parts = parts;
+  }
 
-  /** See host/watchdog/keeper-process.ts. */
-  function configureKeeper(settings: object | undefined): void {
-    if (keeper !== undefined && !sameJson(keeper.settings, settings)) keeper.settings = settings;
-    if (keeper !== undefined || settings === undefined) return;
-    const mine: { settings: object | undefined } = { settings };
-    keeper = mine;
-    runKeeper?.({
-      isOver: () => keeper !== mine,
-      settings: () => mine.settings,
-      end: () => (Number.isFinite(deadline) && timeline.now < (resetAt ?? Infinity) ? deadline : undefined),
-      checkFeeder() {
-        // The real check needs two calls to detect a dead feeder.
-        if (feeder === undefined && wasFeederMissing) feeder = killed?.restart();
-        wasFeederMissing = feeder === undefined;
+  /** The watchdog as one run of the daemon sees it. */
+  port(life: Life): Watchdogs {
+    return {
+      keeper: {
+        configure: (settings) => {
+          if (!life.over) this.#configureKeeper(settings);
+        },
+        lastGrant: (grant) => this.#grants.get(keyOf(grant)) ?? -Infinity,
+        failure: () => undefined,
       },
-      extend(end, at) {
-        deadline = end;
-        if (resetAt !== undefined) scheduleReset(at);
+      resetTimer: {
+        set: (_, at) => {
+          if (!life.over && at !== undefined) this.#scheduleReset(at);
+        },
+        cancel: () => {
+          if (!life.over) this.#scheduleReset(undefined);
+        },
+        due: () => this.#resetAt,
+        failure: () => undefined,
       },
-      record(grant, at) {
-        grants.set(keyOf(grant), at);
-        return true;
+      open: async (path, timeout, _running, leaseEnd) => {
+        if (life.over) return new Promise(() => {});
+        // An exiting daemon holds the device until its last call has completed.
+        if ((this.#holder ?? life) !== life || (this.feeder !== undefined && leaseEnd === undefined))
+          throw new HostError('EBUSY', `cannot open the watchdog ${path}: device or resource busy (EBUSY)`);
+        const device = { path, timeout };
+        return leaseEnd === undefined ? this.#open(device, life) : this.openFeeder(device, life, leaseEnd);
       },
-    });
-  }
-
-  function expire(by: 'hardware' | 'software'): void {
-    if (resets === 'both' || resets === by) onExpire(by);
-    else if (resets === 'nothing' || (resets === 'software' && isPaused())) onMissed();
-  }
-
-  function resetAfter(delay: Millis): void {
-    cancelReset();
-    cancelReset = timeline.after(delay, () => (isPaused() ? resetAfter(FEEDER_MS) : expire('software')));
-  }
-
-  function scheduleReset(at: Millis | undefined): void {
-    resetAt = at;
-    if (at === undefined) cancelReset();
-    else resetAfter(at - timeline.now);
-  }
-
-  /** Runs `complete` after the earlier calls and the latency. A call that cannot begin by `deadline` is not written. */
-  function call(complete: (isWritten: boolean) => void, deadline: Millis = Infinity): void {
-    const finish = (isWritten: boolean): void => {
-      complete(isWritten);
-      calls.shift();
-      calls[0]?.();
     };
-    const begin = (): void => {
-      const isInTime = timeline.now <= deadline;
-      if (isInTime && latency > 0) cancelCall = timeline.after(latency, () => finish(true));
-      else finish(isInTime);
-    };
-    if (calls.push(begin) === 1) begin();
   }
 
-  function stop(): void {
-    isInBmc = false;
-    cancel();
-    cancel = () => {};
+  powerLost(): void {
+    this.#deadline = -Infinity;
+    this.#scheduleReset(undefined);
+    this.#keeper = undefined;
+    this.#grants.clear();
+    this.endFeeder();
+    this.#holder = undefined;
+    this.stop();
   }
 
-  function feed(device: string, timeout: Millis): void {
-    isInBmc = device === BMC_WATCHDOG;
-    cancel();
-    cancel = timeline.after(timeout, () => expire('hardware'));
+  /** A call to the device that cannot begin by `deadline` is not written. */
+  protected call(complete: (isWritten: boolean) => void, deadline: Millis = Infinity): void {
+    complete(this.parts.timeline.now <= deadline);
   }
 
-  function endFeeder(): void {
-    feeder?.cancel();
-    feeder = undefined;
+  protected expire(by: Reset): void {
+    this.parts.reset(by);
   }
 
-  function startFeeder(device: string, timeout: Millis): Feeder {
-    const started: Feeder = {
-      cancel: () => {},
-      feed: () => feed(device, timeout),
-      restart: () => startFeeder(device, timeout),
-    };
+  protected stop(): void {
+    this.#cancel();
+  }
+
+  protected feed({ timeout }: Device): void {
+    this.#cancel();
+    this.#cancel = this.parts.timeline.after(timeout, () => this.expire('hardware'));
+  }
+
+  protected factsOf({ timeout }: Device): Omit<Watchdog, 'feed' | 'close'> {
+    return { identity: IDENTITY, timeout, isFile: false, isBmc: false, nowayout: false };
+  }
+
+  /** The keeper calls this to restart a feeder that has died. */
+  protected checkFeeder(): void {}
+
+  protected endFeeder(): void {
+    this.feeder?.cancel();
+    this.feeder = undefined;
+  }
+
+  protected startFeeder(device: Device): Feeder {
+    const { timeline, isPaused } = this.parts;
+    const started: Feeder = { device, cancel: () => {} };
     const wait = (): void => {
       started.cancel = timeline.after(FEEDER_MS, () => {
-        if (isPaused() || timeline.now >= deadline) return wait();
-        call(() => {
-          feed(device, timeout);
-          if (feeder === started) wait();
+        if (isPaused() || timeline.now >= this.#deadline) return wait();
+        this.call(() => {
+          this.feed(device);
+          if (this.feeder === started) wait();
         });
       });
     };
-    feed(device, timeout);
+    this.feed(device);
     wait();
     return started;
   }
 
   /** See host/watchdog/watchdog-feeder.ts. */
-  function openFeeder(device: string, timeout: Millis, life: Life, leaseEnd: () => Millis): Watchdog {
-    if (feeder === undefined && leaseEnd() <= timeline.now)
+  protected openFeeder(device: Device, life: Life, leaseEnd: () => Millis): Watchdog {
+    if (this.feeder === undefined && leaseEnd() <= this.parts.timeline.now)
       throw new HostError('EIO', 'cannot start the feeder');
-    feeder ??= startFeeder(device, timeout);
-    const mine = feeder;
-    deadline = leaseEnd();
+    this.feeder ??= this.startFeeder(device);
+    this.#deadline = leaseEnd();
     return {
-      ...factsOf(device, timeout),
-      async feed() {
-        if (!life.over && killed === mine)
-          throw new HostError('ESRCH', `the process that feeds ${device} exited`);
-        if (!life.over) deadline = leaseEnd();
+      ...this.factsOf(device),
+      feed: async () => {
+        if (!life.over) this.#deadline = leaseEnd();
         return true;
       },
       close: (disarm) =>
         new Promise((resolve) => {
           if (!disarm || life.over) return resolve();
-          endFeeder();
-          deadline = -Infinity;
-          call(() => {
-            stop();
+          this.endFeeder();
+          this.#deadline = -Infinity;
+          this.call(() => {
+            this.stop();
             life.enter(resolve, 'input');
           });
         }),
     };
   }
 
-  return {
-    loseTimer() {
-      const wasRunning = isInBmc;
-      if (wasRunning) stop();
-      return wasRunning;
-    },
-    port: (life) => ({
-      keeper: {
-        configure(settings) {
-          if (!life.over) configureKeeper(settings);
-        },
-        lastGrant: (grant) => grants.get(keyOf(grant)) ?? -Infinity,
-        failure: () => undefined,
+  #open(device: Device, life: Life): Watchdog {
+    this.#holder = life;
+    let open = true;
+    const close = (disarm: boolean, done?: () => void): void => {
+      open = false;
+      this.call(() => {
+        this.#holder = undefined;
+        if (disarm) this.stop();
+        else this.feed(device);
+        if (done !== undefined) life.enter(done, 'input');
+      });
+    };
+    this.feed(device);
+    life.onEnd(() => {
+      if (open && !life.abrupt) close(false);
+    });
+    return {
+      ...this.factsOf(device),
+      feed: (within) =>
+        new Promise((resolve) => {
+          if (!open || life.over) return resolve(open);
+          this.call((isWritten) => {
+            if (isWritten) this.feed(device);
+            life.enter(() => resolve(isWritten), 'input');
+          }, this.parts.timeline.now + within);
+        }),
+      close: (disarm) => new Promise((resolve) => (open && !life.over ? close(disarm, resolve) : resolve())),
+    };
+  }
+
+  /** See host/watchdog/keeper-process.ts. */
+  #configureKeeper(settings: object | undefined): void {
+    if (this.#keeper !== undefined && !sameJson(this.#keeper.settings, settings))
+      this.#keeper.settings = settings;
+    if (this.#keeper !== undefined || settings === undefined) return;
+    const { timeline, runKeeper } = this.parts;
+    const mine: { settings: object | undefined } = { settings };
+    const hasLease = (): boolean =>
+      Number.isFinite(this.#deadline) && timeline.now < (this.#resetAt ?? Infinity);
+    this.#keeper = mine;
+    runKeeper({
+      isOver: () => this.#keeper !== mine,
+      settings: () => mine.settings,
+      end: () => (hasLease() ? this.#deadline : undefined),
+      checkFeeder: () => this.checkFeeder(),
+      extend: (end, at) => {
+        this.#deadline = end;
+        if (this.#resetAt !== undefined) this.#scheduleReset(at);
       },
-      resetTimer: {
-        set(_, at) {
-          if (!life.over && at !== undefined) scheduleReset(at);
-        },
-        cancel() {
-          if (!life.over) scheduleReset(undefined);
-        },
-        due: () => resetAt,
-        failure: () => undefined,
+      record: (grant, at) => {
+        this.#grants.set(keyOf(grant), at);
+        return true;
       },
-      async open(device, timeout, _running, leaseEnd) {
-        if (life.over) return new Promise(() => {});
-        // An exiting daemon holds the device until its last call has completed.
-        if ((holder !== undefined && holder !== life) || (feeder !== undefined && leaseEnd === undefined))
-          throw new HostError('EBUSY', `cannot open the watchdog ${device}: device or resource busy (EBUSY)`);
-        if (leaseEnd !== undefined) return openFeeder(device, timeout, life, leaseEnd);
-        holder = life;
-        let open = true;
-        const close = (disarm: boolean, done?: () => void): void => {
-          open = false;
-          call(() => {
-            holder = undefined;
-            if (disarm) stop();
-            else feed(device, timeout);
-            if (done !== undefined) life.enter(done, 'input');
-          });
-        };
-        feed(device, timeout);
-        life.onEnd(() => {
-          if (open && !life.abrupt) close(false);
-        });
-        return {
-          ...factsOf(device, timeout),
-          feed: (within) =>
-            new Promise((resolve) => {
-              if (!open || life.over) return resolve(open);
-              call((isWritten) => {
-                if (isWritten) feed(device, timeout);
-                life.enter(() => resolve(isWritten), 'input');
-              }, timeline.now + within);
-            }),
-          close: (disarm) =>
-            new Promise((resolve) => (open && !life.over ? close(disarm, resolve) : resolve())),
-        };
-      },
-    }),
-    setLatency(ms) {
-      latency = ms;
-    },
-    setResets(working) {
-      resets = working;
-    },
-    killFeeder() {
-      if (feeder === undefined) return;
-      killed = feeder;
-      endFeeder();
-      call(killed.feed);
-    },
-    powerLost() {
-      killed = undefined;
-      deadline = -Infinity;
-      scheduleReset(undefined);
-      keeper = undefined;
-      grants.clear();
-      cancelCall();
-      endFeeder();
-      calls.length = 0;
-      holder = undefined;
-      stop();
-    },
-  };
+    });
+  }
+
+  #resetAfter(delay: Millis): void {
+    this.#cancelReset();
+    this.#cancelReset = this.parts.timeline.after(delay, () =>
+      this.parts.isPaused() ? this.#resetAfter(FEEDER_MS) : this.expire('software'),
+    );
+  }
+
+  #scheduleReset(at: Millis | undefined): void {
+    this.#resetAt = at;
+    if (at === undefined) this.#cancelReset();
+    else this.#resetAfter(at - this.parts.timeline.now);
+  }
 }
 
-function factsOf(device: string, timeout: Millis): Omit<Watchdog, 'feed' | 'close'> {
-  return {
-    identity: IDENTITY,
-    timeout,
-    isFile: false,
-    isBmc: device === BMC_WATCHDOG,
-    nowayout: false,
-  };
+function keyOf({ peer, direction }: KeeperGrant): string {
+  return direction + peer;
 }

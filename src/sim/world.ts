@@ -15,21 +15,20 @@ import type { ReadTimer } from './bmc-timer.ts';
 import { type Bridges, configuredBridge, createBridges } from './bridges.ts';
 import { createTimeline, type Timeline } from './clock.ts';
 import type { WorldParts } from './daemon-run.ts';
-import { type DataDisks, FAST_DISKS } from './data-disks.ts';
 import type { Wires } from './datagrams.ts';
-import { createDrbdWorld, type DrbdWorld } from './drbd.ts';
+import { type DrbdParts, DrbdWorld } from './drbd.ts';
 import type { DeviceUse } from './drbd-device.ts';
-import { drbdPrograms, procDrbd } from './drbd-tools.ts';
-import { createGuests, type GuestWitness } from './guests.ts';
-import { createHost, type HostDeps, type SimHost } from './host.ts';
+import { drbdPrograms } from './drbd-tools.ts';
+import { type GuestParts, Guests } from './guests.ts';
+import { type HostDeps, SimHost } from './host.ts';
 import { createMemoryWorld, type MemoryWorld } from './memory.ts';
-import { createNetwork, type Network } from './network.ts';
+import { Network, type NetworkParts } from './network.ts';
 import type { Program } from './processes.ts';
 import { createDice, type Dice } from './random.ts';
 import { createSharedSealers, type SharedSealers } from './sealers.ts';
-import { createServiceWorld, SERVICE_PROGRAM, type ServiceWitness, type ServiceWorld } from './services.ts';
+import { SERVICE_PROGRAM, type ServiceParts, ServiceWorld } from './services.ts';
 import type { SessionWorld } from './sessions.ts';
-import { createSimWitness, type SimWitness } from './witness.ts';
+import { SimWitness, type SimWitnessParts } from './witness.ts';
 
 /** Guests use a separate random generator, so that worlds without guests are unaffected. */
 const GUESTS_SALT = 0x9e57;
@@ -65,31 +64,34 @@ export interface World {
   end(): void;
 }
 
+const FACTORIES = {
+  network: (parts: NetworkParts): Network => new Network(parts),
+  guests: (parts: GuestParts): Guests => new Guests(parts),
+  services: (parts: ServiceParts): ServiceWorld => new ServiceWorld(parts),
+  drbd: (parts: DrbdParts): DrbdWorld => new DrbdWorld(parts),
+  witness: (parts: SimWitnessParts): SimWitness => new SimWitness(parts),
+  host: (deps: HostDeps): SimHost => new SimHost(deps),
+};
+
+/** The tests create subclasses, which have more faults and report to the rules. */
+export type Factories = typeof FACTORIES;
+
 /** Replaces parts of the world, and receives what really happens. Nothing is reported before the first host is powered on. */
 export interface Extensions {
   readonly timeline?: Timeline;
   readonly activity?: Activity;
   readonly memory?: MemoryWorld;
-  readonly disks?: DataDisks;
+  readonly factories?: Factories;
   readonly keys?: ClusterKeys;
   readonly logOf?: (who: string) => Log;
   /** Whether the router responds to the node. By default, it always does. */
   reachesRouter?(node: number): boolean;
-  readonly services?: Omit<ServiceWitness, 'hasDisks' | 'isHung'>;
-  readonly guests?: GuestWitness;
+  readonly activeChanged: ServiceParts['activeChanged'];
   readonly datagrams?: Pick<Wires, 'sent' | 'record'>;
   readonly sessions?: Pick<SessionWorld, 'sent'>;
-  host?(
-    node: number,
-  ): Pick<
-    HostDeps,
-    'fact' | 'cannotStart' | 'began' | 'made' | 'resetMissed' | 'bitten' | 'rebooting' | 'torn'
-  >;
   /** Called before the node's services are terminated. */
   losesPower?(node: number): void;
   hasLostPower?(node: number): void;
-  /** Whether the ledger on the node's disk forbids the use of its DRBD copy. */
-  readonly isBarred?: (node: number, resource: string) => boolean;
   /** Called after each step. It throws to end the run. */
   check?(): void;
 }
@@ -130,13 +132,13 @@ export function createWorld(
     timeline = createTimeline(),
     activity = createActivity(),
     memory = createMemoryWorld(),
-    disks = FAST_DISKS,
+    factories = FACTORIES,
     keys = deriveKeys(config.name, [{ id: 1, secret: new Uint8Array(32) }]),
     logOf = () => NO_LOG,
   } = extensions;
   const dice = createDice(seed);
   const isActive = (service: string, node: number): boolean => activity.where(service).includes(node);
-  const network = createNetwork(timeline, dice.fork(), config.nodes);
+  const network = factories.network({ timeline, dice: dice.fork(), nodes: config.nodes });
   const bridges = createBridges({
     config,
     timeline,
@@ -144,7 +146,7 @@ export function createWorld(
     bridgeOf,
     reachesNeighbor: (node, ip) =>
       ip === config.quorum.witness?.host
-        ? witness.isReachable(node)
+        ? witness.reach.includes(node)
         : (extensions.reachesRouter?.(node) ?? true),
     isActive,
   });
@@ -155,53 +157,41 @@ export function createWorld(
     return found;
   };
   const hasDisks = (service: string, node: number): boolean => drbd.isWritable(service, node);
-  const services = createServiceWorld(
+  const guests = factories.guests({
+    timeline,
     activity,
-    dice.fork(),
-    resourcesOf(config),
-    {
-      ...extensions.services,
-      activeChanged(service, node, is) {
-        bridges.activeChanged(service, node);
-        extensions.services?.activeChanged(service, node, is);
-      },
-      isHung: (service, node) => drbd.isHung(service, node),
-      hasDisks,
+    dice: createDice(seed ^ GUESTS_SALT),
+    hosts: () => hosts,
+    runOn: (guest, to) => services.runOn(guest, to),
+    die: ({ service, node, resource }) => services.crash(service, node, resource),
+    hasDisks,
+    isSuspended: (service, node) => drbd.isSuspended(service, node),
+    reaches: (from, to) => config.heartbeat.links.some((_, link) => network.passes(from, to, link)),
+  });
+  const services: ServiceWorld = factories.services({
+    activity,
+    dice: dice.fork(),
+    ids: resourcesOf(config),
+    guests,
+    activeChanged(service, node, is) {
+      bridges.activeChanged(service, node);
+      extensions.activeChanged(service, node, is);
     },
-    (acts) =>
-      createGuests({
-        ...acts,
-        timeline,
-        activity,
-        dice: createDice(seed ^ GUESTS_SALT),
-        hosts: () => hosts,
-        hasDisks,
-        isSuspended: (service, node) => drbd.isSuspended(service, node) || drbd.isHung(service, node),
-        reaches: (from, to) => config.heartbeat.links.some((_, link) => network.passes(from, to, link)),
-        witness: extensions.guests ?? {},
-      }),
-  );
+    hasDisks,
+  });
   const spareDice = [dice.fork(), dice.fork()] as const;
   const replicates = (): boolean =>
     network.passes(1, 2, replicationLink) &&
     network.passes(2, 1, replicationLink) &&
     hosts.every(({ id, answers }) => !hasDrbd(id) || answers);
-  const drbd = createDrbdWorld(
-    {
-      timeline,
-      dice: createDice(seed ^ DRBD_SALT),
-      // A daemon rarely sees the real handshake, so both cases are simulated.
-      handshakeMs: seed % 4 === 0 ? 300 : 0,
-      hosts: () => hosts,
-      report: activity.report,
-      reaches: replicates,
-      isBarred: extensions.isBarred,
-      isActive,
-      excused: () => (activity.excused?.size ?? 0) > 0,
-      disks,
-    },
-    simulatesDrbd ? devicesOf(config) : new Map(),
-  );
+  const drbd: DrbdWorld = factories.drbd({
+    timeline,
+    dice: createDice(seed ^ DRBD_SALT),
+    devices: simulatesDrbd ? devicesOf(config) : new Map(),
+    host,
+    reaches: replicates,
+    isActive,
+  });
   const wires: Wires = {
     ...extensions.datagrams,
     network,
@@ -216,20 +206,19 @@ export function createWorld(
     ...extensions.sessions,
     connections: new Set(),
   };
-  const witness = createSimWitness({
+  const witness = factories.witness({
     timeline,
     network,
     dice: dice.fork(),
     keys,
     address: config.quorum.witness,
-    deadtime: config.heartbeat.deadtime,
     log: logOf('witness'),
   });
   const lastDice = dice.fork();
   const drbdHosts = config.nodes.flatMap(({ id, name }) => (hasDrbd(id) ? name : []));
   const failures: unknown[] = [];
   const hosts: readonly SimHost[] = config.nodes.map((self) =>
-    createHost({
+    factories.host({
       self,
       config,
       keys,
@@ -241,7 +230,7 @@ export function createWorld(
       witness,
       bridges,
       memory,
-      blockFiles: () => new Map(drbd.disks.kernelFiles(self.id)).set('/proc/drbd', procDrbd(drbd, self.id)),
+      blockFiles: () => drbd.kernelFiles(self.id),
       readTimer: options.timerReader(self.id),
       programs: new Map([
         [SERVICE_PROGRAM, services.program(self.id)],
@@ -259,7 +248,6 @@ export function createWorld(
       logOf,
       agents,
       bootTime: options.bootTime,
-      ...extensions.host?.(self.id),
       powerLost() {
         extensions.losesPower?.(self.id);
         services.powerLost(self.id);

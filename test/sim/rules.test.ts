@@ -1,10 +1,10 @@
 /** The simulator detects a violation of each rule when the world or the disk of a daemon is tampered with. */
 import { describe, expect, test } from 'vitest';
 import type { View } from '#src/membership/types.ts';
-import type { SimHost } from '#src/sim/host.ts';
 import { asked, isWhole, runningCluster } from '#test/cluster/support/cluster.ts';
 import type { Action } from '#test/simulator/actions/action.ts';
 import { type ClusterPlan, clusterConfig } from '#test/simulator/cluster-config.ts';
+import type { TestHost } from '#test/simulator/host.ts';
 import { AS_IN_THE_GUIDE } from '#test/simulator/pair/config.ts';
 import { createPair } from '#test/simulator/pair/pair.ts';
 import { createFencingInvariants } from '#test/simulator/rules/fencing-invariants.ts';
@@ -123,7 +123,7 @@ describe('S4', () => {
   function check(...seen: readonly (readonly [View, View])[]): string | undefined {
     const invariants = createInvariants(() => 0);
     const daemons = seen.map(([first]) => ({ activeView: first }));
-    const hosts = daemons.map((daemon, index) => ({ id: index + 1, daemon }) as unknown as SimHost);
+    const hosts = daemons.map((daemon, index) => ({ id: index + 1, daemon }) as unknown as TestHost);
     const config = clusterConfig({ nodes: 3, services: [] });
     const views = createViewInvariants({
       config: () => config,
@@ -227,7 +227,7 @@ describe('S9', () => {
     const hosts = [
       { id: 1, name: 'node1', daemon: {}, lastLife: 100_000, lastStill: -Infinity },
       { id: 2, name: 'node2', daemon: undefined, lastLife, lastStill: -Infinity },
-    ] as unknown as readonly SimHost[];
+    ] as unknown as readonly TestHost[];
     const now = (): number => 100_000;
     const peers = createPeerInvariants({
       config: () => config,
@@ -385,7 +385,7 @@ describe('L2', () => {
     let now = 100_000;
     const invariants = createInvariants(() => now);
     const made = [1, 2].map((id) => ({ id, powered: true, losses: 0 }));
-    const host = (id: number): SimHost => made[id - 1] as unknown as SimHost;
+    const host = (id: number): TestHost => made[id - 1] as unknown as TestHost;
     const fencing = createFencingInvariants({
       exempt: () => {},
       isMisreported: () => false,

@@ -4,8 +4,7 @@ import { createRegistry } from '#src/agents/registry.ts';
 import type { Commands, Drbd, Millis, PostOutcome, Webhooks } from '#src/base/ports.ts';
 import type { Agent, AgentRegistry } from '#src/config/agent.ts';
 import type { ReportingHost } from '#src/reporting/part.ts';
-import { guestAgent } from '#src/sim/guest-agent.ts';
-import { change, simAgent } from '#src/sim/services.ts';
+import { change, guestAgent, simAgent } from './agents.ts';
 import { MOUNT_PROGRAM } from './lock-manager.ts';
 
 export type InspectedHost = Pick<ReportingHost, 'inspectHost' | 'rereadKeys'> & {

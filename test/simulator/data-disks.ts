@@ -5,11 +5,25 @@
 
 import type { Millis } from '#src/base/ports.ts';
 import type { Timeline } from '#src/sim/clock.ts';
-import type { DataDisks } from '#src/sim/data-disks.ts';
 
-export type DiskSpeed = ReturnType<DataDisks['speed']>;
+export type DiskSpeed = 'ok' | 'saturated' | 'crawls' | 'hangs';
 
-export interface FaultyDisks extends DataDisks {
+export interface DataDisks {
+  speed(node: number): DiskSpeed;
+  /** Submits a request to the volume, unless one is in flight. Returns true if the disk has no delay. */
+  submit(node: number, minor: number): boolean;
+  /** The age of the request in flight, if there is one. */
+  busyFor(node: number, minor: number): Millis | undefined;
+  /** Resolves when the volume has completed a write of metadata. Never resolves if the host loses power first. */
+  write(node: number, minor: number): Promise<void>;
+  /** Like `write`, for a DRBD command. The kernel serializes the commands, so all others wait too. */
+  lock(node: number, minor: number): void;
+  /** Runs `command` once the host's earlier commands have completed. */
+  whenUnlocked(node: number, command: () => void): void;
+  tick(): void;
+  powerLost(node: number): void;
+  /** The files in /proc and /sys. */
+  kernelFiles(node: number): ReadonlyMap<string, string>;
   setSpeed(node: number, speed: DiskSpeed): void;
   isLocked(node: number): boolean;
 }
@@ -34,7 +48,7 @@ export function createDataDisks(
   timeline: Timeline,
   count: number,
   isAttached: (node: number, minor: number) => boolean,
-): FaultyDisks {
+): DataDisks {
   const speeds = new Map<number, DiskSpeed>();
   /** Only the hosts whose disk has had a fault are tracked. The last volume stands for the disk's other users. */
   const volumes = new Map<number, readonly Volume[]>();

@@ -1,8 +1,8 @@
 /** The key files of simulated hosts, which either match the cluster's key or deliberately do not. */
 import { parseKeys } from '#src/config/key-file.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Disk } from '#src/sim/disk.ts';
 import { type ClusterKeys, deriveKeys } from '#src/wire/keys.ts';
+import type { TestDisk } from './disk.ts';
 
 export type KeyFile =
   | 'shared'
@@ -38,8 +38,8 @@ export function sharedKeyFile(): Uint8Array {
  * copies it from another host first.
  */
 export function rotatedKeys(
-  disk: Disk,
-  all: readonly Disk[],
+  disk: TestDisk,
+  all: readonly TestDisk[],
   { name, heartbeat: { auth } }: ClusterConfig,
 ): ClusterKeys | undefined {
   for (const source of [disk, ...all]) {

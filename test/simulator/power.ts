@@ -9,10 +9,10 @@
 import type { Millis } from '#src/base/ports.ts';
 import type { ReadTimer } from '#src/sim/bmc-timer.ts';
 import type { Timeline } from '#src/sim/clock.ts';
-import type { Powered } from '#src/sim/host.ts';
 import type { Program, Run } from '#src/sim/processes.ts';
 import type { Dice } from '#src/sim/random.ts';
 import type { DeviceMode } from '#test/simulator/actions/action.ts';
+import type { TestHost } from './host.ts';
 
 export interface PowerWorld {
   /**
@@ -79,7 +79,7 @@ const METADATA = `<resource-agent name="fence_sim"><parameters><parameter name="
 
 interface AgentCall {
   readonly run: Run;
-  readonly target: Powered;
+  readonly target: TestHost;
   readonly by: number;
   readonly action: string;
   readonly isQuery: boolean;
@@ -94,7 +94,7 @@ export interface PowerParts {
   readonly dice: Dice;
   /** Times the readings that verify a power-on, so that their number does not affect any other call. */
   readonly verifyDice: Dice;
-  readonly hosts: () => readonly Powered[];
+  readonly hosts: () => readonly TestHost[];
   readonly witness: PowerWitness;
 }
 
@@ -133,7 +133,7 @@ export function createPowerWorld({ timeline, dice, verifyDice, hosts, witness }:
     return hasRecovered ? 'ok' : (modes.get(node) ?? 'ok');
   }
 
-  function answer(run: Run, target: Powered): void {
+  function answer(run: Run, target: TestHost): void {
     // A host that reads off is proven to run nothing, and the reader may rely on that.
     if (!target.powered) witness.readOff(target.id);
     run.exit(target.powered ? 0 : 2, `Status: ${target.powered ? 'ON' : 'OFF'}\n`);
@@ -180,7 +180,7 @@ export function createPowerWorld({ timeline, dice, verifyDice, hosts, witness }:
     run.exit(0);
   }
 
-  function isSilent(by: number, target: Powered): boolean {
+  function isSilent(by: number, target: TestHost): boolean {
     return blocked.has(`${by}>${target.id}`) || (mode(target.id) === 'shares-power' && !target.mains);
   }
 
@@ -289,7 +289,7 @@ export function createPowerWorld({ timeline, dice, verifyDice, hosts, witness }:
       }
       timeline.after(dice.between(1, SLOWEST_MS), () => {
         // The reading ages while the reply is in transit.
-        const timer = target.bmcTimer();
+        const timer = target.bmcWatchdog.timer();
         timeline.after(dice.between(1, FASTEST_MS) + slowness(node), () => answer(timer));
       });
     },

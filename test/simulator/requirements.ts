@@ -5,7 +5,7 @@ import { mayRunOn } from '#src/config/services/may-run.ts';
 import { WHOLE_FILE } from '#src/preflight/places.ts';
 import { checkRequirements } from '#src/preflight/service-fitness.ts';
 import type { ReportingHost } from '#src/reporting/part.ts';
-import { unitOf } from '#src/sim/services.ts';
+import { unitOf } from './services.ts';
 
 /** The simulated systemctl takes no time, so that the periodic check does not shift the random numbers of a scenario. */
 export function simulatedRequirements(

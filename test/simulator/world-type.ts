@@ -3,20 +3,20 @@
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Bridges } from '#src/sim/bridges.ts';
-import type { Network } from '#src/sim/network.ts';
 import type { Dice } from '#src/sim/random.ts';
-import type { SimWitness } from '#src/sim/witness.ts';
 import type { Action } from '#test/simulator/actions/action.ts';
 import type { LockWorld } from '#test/simulator/lock-manager.ts';
 import type { WorldLog } from '#test/simulator/log.ts';
 import type { Counts, Exempt } from '#test/simulator/rules/counts.ts';
 import type { TestDrbd } from './drbd.ts';
 import type { TestHost } from './host.ts';
+import type { TestNetwork } from './network.ts';
 import type { Outsider } from './outsider.ts';
 import type { PowerWorld } from './power.ts';
 import type { CheckedMemory } from './rules/memory.ts';
 import type { PairHistory } from './rules/pair-history.ts';
 import type { TestServices } from './services.ts';
+import type { TestWitness } from './witness.ts';
 
 /** A log line: a daemon's event, or a ground-truth event if `who` is `world`. */
 export interface WorldEvent {
@@ -36,7 +36,7 @@ export interface World {
   readonly seed: number;
   readonly config: ClusterConfig;
   readonly dice: Dice;
-  readonly network: Network;
+  readonly network: TestNetwork;
   readonly bridges: Pick<
     Bridges,
     'setFiltering' | 'setUplinks' | 'setReadable' | 'override' | 'reaches' | 'restart'
@@ -50,7 +50,7 @@ export interface World {
   readonly locks: Pick<LockWorld, 'wrong' | 'mount' | 'unmount' | 'withdraw' | 'install'>;
   readonly hosts: readonly TestHost[];
   readonly pingTarget: Outsider;
-  readonly witness: Outsider & Pick<SimWitness, 'replace' | 'restart' | 'setDisk'>;
+  readonly witness: Outsider & Pick<TestWitness, 'replace' | 'restart' | 'setDisk'>;
   readonly log: WorldLog;
   /** All daemon events and ground-truth events, in order. */
   readonly events: readonly WorldEvent[];

@@ -11,14 +11,14 @@ import type { AgentRegistry } from '#src/config/agent.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { createTimeline } from '#src/sim/clock.ts';
 import type { DaemonHooks } from '#src/sim/daemon-run.ts';
-import { isAttached } from '#src/sim/drbd.ts';
 import type { Life } from '#src/sim/life.ts';
 import { createDice } from '#src/sim/random.ts';
 import {
+  type World as BareCluster,
   type WorldOptions as ClusterOptions,
   createWorld as createCluster,
-  devicesOf,
   type Extensions,
+  type Factories,
   hasDrbd,
   type MorePrograms,
 } from '#src/sim/world.ts';
@@ -31,12 +31,13 @@ import { readLedger } from '#test/simulator/rules/ledger-file.ts';
 import { createRequests } from '#test/simulator/rules/requests.ts';
 import { type ClusterPlan, clusterConfig } from './cluster-config.ts';
 import { createWebhooks, HTTP_PROGRAM, type InspectedHost, simulatedAgents } from './daemon.ts';
-import { createDataDisks } from './data-disks.ts';
-import { extendDrbd } from './drbd.ts';
-import { extendHost, settingsOf, type TestHost } from './host.ts';
+import { TestDrbd } from './drbd.ts';
+import { TestGuests } from './guests.ts';
+import { type HostWitness, settingsOf, TestHost } from './host.ts';
 import { createKeyFiles, rotatedKeys } from './key-files.ts';
 import { createLockWorld, MOUNT_PROGRAM } from './lock-manager.ts';
 import { createWorldLog } from './log.ts';
+import { TestNetwork } from './network.ts';
 import { TestNode } from './node.ts';
 import { outsider } from './outsider.ts';
 import { answersPing, createPingTarget, PING_PROGRAM } from './ping-target.ts';
@@ -61,8 +62,9 @@ import { createRelationInvariants } from './rules/relation-invariants.ts';
 import { createStatusInvariants, STATUS_EVERY_MS } from './rules/status-invariants.ts';
 import { createStopInvariants } from './rules/stop-invariants.ts';
 import { createViewInvariants } from './rules/view-invariants.ts';
-import { withManualChanges } from './services.ts';
+import { type ServiceWitness, TestServices } from './services.ts';
 import { untilOf } from './until.ts';
+import { TestWitness } from './witness.ts';
 import type { Fault, World, WorldEvent } from './world-type.ts';
 
 const POWER_ON_SALT = 0x90e4;
@@ -72,6 +74,16 @@ const LOG_TAIL = 150;
 const PEERS_EVERY_MS = 1_000;
 /** The interval for sampling the faults that justify a fence or a stop. */
 const SAMPLE_EVERY_MS = 100;
+
+/** The cluster with the parts that the factories of the tests create. */
+interface Cluster extends BareCluster {
+  readonly network: TestNetwork;
+  readonly services: TestServices;
+  readonly drbd: TestDrbd;
+  readonly witness: TestWitness;
+  readonly hosts: readonly TestHost[];
+  host(id: number): TestHost;
+}
 
 export interface WorldOptions
   extends Omit<ClusterOptions, 'programs' | 'timerReader' | 'agents' | 'simulatesDrbd'> {
@@ -123,9 +135,6 @@ export function createWorldFrom(
   const invariants = createInvariants(now, options.ignored);
   const memory = createCheckedMemory(invariants);
   const initialKeys = createKeyFiles(config.name);
-  const dataDisks = createDataDisks(timeline, simulatesDrbd ? devicesOf(config).size : 0, (node, minor) =>
-    isAttached(drbd.devices[minor]?.sides[node - 1]),
-  );
   const withWebhooks = new Set<number>();
   /**
    * As with S2, starts are excused on a node whose device reported a false result. Further resources of a service that
@@ -176,60 +185,120 @@ export function createWorldFrom(
     };
   }
 
+  const serviceWitness: ServiceWitness = {
+    startBegins(service, node) {
+      if (!locks.isContinuingStart(service, node)) checkStart(service, node);
+      if (!invariants.where(service).includes(node)) stops.began(service, node);
+      failedStops.began(service);
+      memory.arrives(service, node);
+      counter.started();
+    },
+    stopWaits: (service, node) => stops.stopWaits(service, node),
+    stopBegins(service, node) {
+      stops.stopBegins(service, node);
+      harm.stopBegins(service, node);
+    },
+    failed: (service, node) => stops.failed(service, node),
+    seenRunning: (service, node) => stops.seenRunning(service, node),
+    monitorHangs(service, node) {
+      stops.timedOut(service, node);
+      // A daemon joins only after it has probed its services.
+      if (host(node).daemon?.activeView === undefined) contact.impaired(node);
+    },
+    stoppedThere: (service, node) => relations.stoppedThere(service, node),
+    paused(service, node) {
+      stops.failed(service, node);
+      record(`${service} is paused on ${host(node).name}`);
+    },
+    stopFailed(service, node) {
+      count('stop-failed');
+      failedStops.failed(service, node);
+    },
+    resourceChanged: (resource, node, attributes) => disks.changed(resource, node, attributes),
+    migratedManually: (service, node) => views.comesTo(service, node),
+    cleanedUp: (service, node) => drbd.demote(service, node),
+    isHung: (service, node) => drbd.isHung(service, node),
+  };
+
+  const hostWitness = (node: number): HostWitness => ({
+    fact(text) {
+      log.note('world', text);
+      record(text);
+    },
+    cannotStart: ({ message }) => log.note(host(node).name, `the daemon cannot start: ${message}`),
+    began(life) {
+      lives.set(node, (lives.get(node) ?? 0) + 1);
+      fencing.began(node);
+      return daemonHooks(node, life);
+    },
+    made: (daemon) => requests.watch(host(node), daemon),
+    resetMissed: () => invariants.excuse(node),
+    bitten() {
+      stops.watchdogExpired(node);
+      harm.reset(node);
+      counter.bitten();
+    },
+    rebooting() {
+      for (const { id } of config.services)
+        if (invariants.where(id).includes(node))
+          invariants.report('S8', `${host(node).name} is rebooting while ${id} is still running on it`);
+    },
+    torn() {
+      count('tear');
+      directives.ledgerLost();
+    },
+  });
+
+  const factories: Factories = {
+    network: (given) => new TestNetwork(given),
+    guests: (given) =>
+      new TestGuests({
+        ...given,
+        activity: invariants,
+        isHung: (service, node) => drbd.isHung(service, node),
+        switched(service, from, to) {
+          counter.migrated();
+          memory.arrives(service, to);
+          stops.migrated(service, from, to);
+          views.comesTo(service, to);
+          record(`${service} resumes on ${host(to).name} after migrating from ${host(from).name}`);
+        },
+        torn: () => count('torn-migration'),
+      }),
+    services: (given) => new TestServices(given, invariants, serviceWitness),
+    drbd: (given) =>
+      new TestDrbd({
+        ...given,
+        // A daemon rarely sees the real handshake, so both cases are simulated.
+        handshakeMs: seed % 4 === 0 ? 300 : 0,
+        report: invariants.report,
+        excused: () => invariants.excused.size > 0,
+        isBarred(node, resource) {
+          const ledger = new Map(readLedger(host(node).disk)?.records.map((one) => [one.key, one]));
+          const own = copyRecordOf(ledger, node, resource);
+          const mark = copyRecordOf(ledger, 3 - node, resource)?.diverged;
+          return (
+            own?.needsComparison === true || (mark !== undefined && !own?.supersedes?.includes(mark.since))
+          );
+        },
+      }),
+    witness: (given) => new TestWitness(given, config.heartbeat.deadtime),
+    host: (deps) => new TestHost(deps, hostWitness(deps.self.id)),
+  };
+
   const observer: Extensions = {
     timeline,
     activity: invariants,
     memory,
-    disks: dataDisks,
+    factories,
     keys: initialKeys(0, 'shared'),
     logOf: log.of,
     reachesRouter: (node) => pings.isReachable(node),
-    services: {
-      startBegins(service, node) {
-        if (!locks.isContinuingStart(service, node)) checkStart(service, node);
-        if (!invariants.where(service).includes(node)) stops.began(service, node);
-        failedStops.began(service);
-        memory.arrives(service, node);
-        counter.started();
-      },
-      stopWaits: (service, node) => stops.stopWaits(service, node),
-      stopBegins(service, node) {
-        stops.stopBegins(service, node);
-        harm.stopBegins(service, node);
-      },
-      failed: (service, node) => stops.failed(service, node),
-      seenRunning: (service, node) => stops.seenRunning(service, node),
-      monitorHangs(service, node) {
-        stops.timedOut(service, node);
-        // A daemon joins only after it has probed its services.
-        if (host(node).daemon?.activeView === undefined) contact.impaired(node);
-      },
-      stoppedThere: (service, node) => relations.stoppedThere(service, node),
-      activeChanged(service, node, is) {
-        const ledger = counter.active(service, node, is) ? host(node).daemon?.core.state.ledger : undefined;
-        if (ledger !== undefined && differingResources(config, ledger, [service]).length > 0)
-          exempt('differing-copy');
-        record(`${service} is ${is ? 'active' : 'inactive'} on ${host(node).name}`);
-      },
-      paused(service, node) {
-        stops.failed(service, node);
-        record(`${service} is paused on ${host(node).name}`);
-      },
-      stopFailed(service, node) {
-        count('stop-failed');
-        failedStops.failed(service, node);
-      },
-      resourceChanged: (resource, node, attributes) => disks.changed(resource, node, attributes),
-    },
-    guests: {
-      switched(service, from, to) {
-        counter.migrated();
-        memory.arrives(service, to);
-        stops.migrated(service, from, to);
-        views.comesTo(service, to);
-        record(`${service} resumes on ${host(to).name} after migrating from ${host(from).name}`);
-      },
-      torn: () => count('torn-migration'),
+    activeChanged(service, node, is) {
+      const ledger = counter.active(service, node, is) ? host(node).daemon?.core.state.ledger : undefined;
+      if (ledger !== undefined && differingResources(config, ledger, [service]).length > 0)
+        exempt('differing-copy');
+      record(`${service} is ${is ? 'active' : 'inactive'} on ${host(node).name}`);
     },
     datagrams: {
       sent: (from, to, link) => contact.sent(from, to, link),
@@ -239,34 +308,6 @@ export function createWorldFrom(
       },
     },
     sessions: { sent: (node, frame) => frames.sent(node, frame) },
-    host: (node) => ({
-      fact(text) {
-        log.note('world', text);
-        record(text);
-      },
-      cannotStart: ({ message }) => log.note(host(node).name, `the daemon cannot start: ${message}`),
-      began(life) {
-        lives.set(node, (lives.get(node) ?? 0) + 1);
-        fencing.began(node);
-        return daemonHooks(node, life);
-      },
-      made: (daemon) => requests.watch(host(node), daemon),
-      resetMissed: () => invariants.excuse(node),
-      bitten() {
-        stops.watchdogExpired(node);
-        harm.reset(node);
-        counter.bitten();
-      },
-      rebooting() {
-        for (const { id } of config.services)
-          if (invariants.where(id).includes(node))
-            invariants.report('S8', `${host(node).name} is rebooting while ${id} is still running on it`);
-      },
-      torn() {
-        count('tear');
-        directives.ledgerLost();
-      },
-    }),
     losesPower(node) {
       counter.lost(node);
       contact.powerLost(node);
@@ -279,19 +320,13 @@ export function createWorldFrom(
       if (config.nodes.some(({ id, fence }) => id === node && fence.some(({ self }) => self === true)))
         invariants.nodeProven(node);
     },
-    isBarred(node, resource) {
-      const ledger = new Map(readLedger(host(node).disk)?.records.map((one) => [one.key, one]));
-      const own = copyRecordOf(ledger, node, resource);
-      const mark = copyRecordOf(ledger, 3 - node, resource)?.diverged;
-      return own?.needsComparison === true || (mark !== undefined && !own?.supersedes?.includes(mark.since));
-    },
     check() {
       if (!judged) return;
       views.observe();
       invariants.check();
     },
   };
-  const cluster = createCluster(
+  const cluster: Cluster = createCluster(
     config,
     seed,
     {
@@ -318,20 +353,8 @@ export function createWorldFrom(
       },
     },
     observer,
-  );
-  const { network, witness, replicates } = cluster;
-  const hosts = cluster.hosts.map((one) => extendHost(one, timeline));
-  const host = cluster.host as (id: number) => TestHost;
-  const drbd = extendDrbd(cluster.drbd, dataDisks);
-  const services = withManualChanges(cluster.services, invariants, {
-    ...observer.services,
-    activeChanged(service, node, is) {
-      cluster.bridges.activeChanged(service, node);
-      observer.services?.activeChanged(service, node, is);
-    },
-    migratedManually: (service, node) => views.comesTo(service, node),
-    cleanedUp: drbd.demote,
-  });
+  ) as Cluster;
+  const { network, witness, replicates, hosts, host, drbd, services } = cluster;
   const [powerDice, intruderDice, pingDice] = cluster.spareDice;
   const pings = createPingTarget(pingDice, (by, address) => {
     const place = network.find({ host: address, port: 0 });
@@ -379,7 +402,13 @@ export function createWorldFrom(
   });
   const { report } = invariants;
   const { exempt } = counter;
-  const views = createViewInvariants({ config: () => config, hosts, now, report, granted: witness.granted });
+  const views = createViewInvariants({
+    config: () => config,
+    hosts,
+    now,
+    report,
+    granted: (view) => witness.granted(view),
+  });
   const requests = createRequests({
     hosts: () => hosts,
     now,
@@ -391,7 +420,7 @@ export function createWorldFrom(
   const storageFaults = new Map<number, Millis>();
   // The switch of the reference pair determines exactly which unplugged cable cuts off the witness.
   const reachesWitness = (node: number): boolean =>
-    witness.isReachable(node) && (judgesTakeover || network.isReliable);
+    witness.reach.includes(node) && (judgesTakeover || network.isReliable);
   const hasWitness = (node: number): boolean => reachesWitness(node) && witness.canStore();
   const hasQuorum = (node: number): boolean => views.hasQuorum(node, reachesWitness(node));
   const isEvacuated = (node: number): boolean => requests.lastEvacuation(node) >= now();
@@ -447,7 +476,7 @@ export function createWorldFrom(
     hasQuorum: (node) =>
       views.hasQuorum(node, reachesWitness(node) && !witness.hasRevoked(host(node).daemon?.activeView)),
     exempt,
-    needsReset: services.needsReset,
+    needsReset: (node) => services.needsReset(node),
     lastFailedStop: failedStops.lastReason,
     reachesWitness: hasWitness,
     reachesPingTarget: pings.isReachable,
@@ -505,10 +534,10 @@ export function createWorldFrom(
     hosts,
     pingTarget: outsider(config.heartbeat.ping.length > 0, pings.setUp),
     witness: {
-      ...outsider(config.quorum.witness !== undefined, witness.setUp),
-      replace: witness.replace,
-      restart: witness.restart,
-      setDisk: witness.setDisk,
+      ...outsider(config.quorum.witness !== undefined, witness.reach.setUp),
+      replace: () => witness.replace(),
+      restart: () => witness.restart(),
+      setDisk: (writes) => witness.setDisk(writes),
     },
     log,
     events,

@@ -8,8 +8,9 @@ import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
+import type { Change } from '#src/sim/guest-agent.ts';
 import type { Program, Run } from '#src/sim/processes.ts';
-import { type Change, SERVICE_PROGRAM } from '#src/sim/services.ts';
+import { SERVICE_PROGRAM } from '#src/sim/services.ts';
 import type { World } from '#src/sim/world.ts';
 import { createWorld } from '#src/sim/world.ts';
 import { hasResource, type LinkRoles, linkRoles } from './link-roles.ts';
@@ -57,8 +58,6 @@ export interface SimulatedTimes extends UsualTimes {
 /** The seed is fixed so that results are reproducible. */
 const SEED = 1;
 const QUICK_BOOT: Millis = 1_000;
-/** The time that DRBD needs to detect a lost peer with the `ping-int` that Picket configures. */
-const DRBD_LOSS: Millis = 2_500;
 
 export function createSimulatedCluster(
   given: ClusterConfig,
@@ -149,10 +148,9 @@ export function createSimulatedCluster(
       bootTime: () => (begun ? (times.boot ?? USUAL_BOOT) : QUICK_BOOT),
       heard: (node, event) => void heard.push({ at: world.now, by: world.host(node).name, event }),
     },
-    { services: { activeChanged: uptime.observe } },
+    { activeChanged: uptime.observe },
   );
   for (const { name } of config.health) surroundings.setCheck(name, undefined, true);
-  world.drbd.setLossTime(DRBD_LOSS);
   for (const { id, name } of config.nodes) {
     const tested = today?.nodes.find((node) => node.name === name)?.watchdog?.tested;
     if (tested === 'never' || tested === 'failed') world.host(id).skipWatchdogDrill();

@@ -89,7 +89,7 @@ export function happen(
       break;
     case 'witness-silent':
     case 'witness-answers':
-      world.witness.setUp(what.kind === 'witness-answers');
+      world.witness.reach.setUp(what.kind === 'witness-answers');
       break;
     case 'check-fails':
     case 'check-passes':

@@ -135,7 +135,7 @@ export function createPower({ nodes, host, now, reaches }: PowerParts): Power {
 
   function cut(target: SimHost): void {
     crashed.delete(target.id);
-    target.powerOff('fence');
+    target.powerOff();
   }
 
   function switchOff(target: SimHost, sort: Sort, outlet: string): void {
@@ -171,7 +171,7 @@ export function createPower({ nodes, host, now, reaches }: PowerParts): Power {
 
   function timerOf(node: number): BmcTimer | undefined {
     const { at = 0, timer } = crashed.get(node) ?? {};
-    if (timer === undefined) return host(node).bmcTimer();
+    if (timer === undefined) return host(node).bmcWatchdog.timer();
     return { ...timer, remainingMs: Math.max(0, timer.remainingMs - Math.floor((now() - at) / 100) * 100) };
   }
 
@@ -203,8 +203,8 @@ export function createPower({ nodes, host, now, reaches }: PowerParts): Power {
   return {
     crash(target) {
       if (!target.powered) return;
-      const timer = target.bmcTimer();
-      target.powerOff('fence');
+      const timer = target.bmcWatchdog.timer();
+      target.powerOff();
       crashed.set(target.id, { at: now(), timer });
     },
     off(target, how) {

@@ -6,8 +6,7 @@ import { createDrbdAgent } from '#src/agents/drbd/drbd.ts';
 import { agents } from '#src/agents/registry.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { Agent, AgentRegistry, Operation } from '#src/config/agent.ts';
-import { guestAgent } from '#src/sim/guest-agent.ts';
-import { change, simAgent } from '#src/sim/services.ts';
+import { change, guestMigration, probe, stateOf } from '#src/sim/guest-agent.ts';
 
 export interface StubAgents {
   /** Creates the agents of one daemon. */
@@ -55,15 +54,15 @@ export function createStubAgents(simulatesDrbd: boolean): StubAgents {
 
 function standIn(real: Agent, watch: NonNullable<Agent['watch']>): Agent {
   const { type, attributes, openAttributes, timing } = real;
-  const migration = real.migration && guestAgent.migration;
+  const migration = real.migration && guestMigration;
   return {
     type,
     attributes,
     openAttributes,
     timing,
-    start: (operation) => simAgent.start(named(operation)),
-    stop: (operation) => simAgent.stop(named(operation)),
-    monitor: (operation, depth) => simAgent.monitor(named(operation), depth),
+    start: (operation) => change(named(operation), 'start'),
+    stop: (operation) => change(named(operation), 'stop'),
+    monitor: async (operation) => stateOf(await probe(named(operation))),
     ...(real.watch && { watch }),
     ...(real.share && { share: (operation: Operation) => change(named(operation), 'start') }),
     ...(real.lend && { lend: async () => ({ ok: true }) as const }),

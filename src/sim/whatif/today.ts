@@ -83,7 +83,7 @@ function reproduceFaults(
     // A missing fence method is part of cluster.xml, and the simulated file may correct it.
     const isBroken = conditions.some((one) => hasCode(one, 'fence.device-failed') && one.node === name);
     if (kind === 'fencing' && isBroken) power.setFence(node, false);
-    else if (kind === 'witness') world.witness.setUp(false, node);
+    else if (kind === 'witness') world.witness.reach.setUp(false, node);
     else if (!HOST_FAULTS.has(kind)) return [];
     for (const service of services) {
       failing.add(`start ${service}@${node}`);

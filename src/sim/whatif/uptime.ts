@@ -59,7 +59,7 @@ export function createUptime(
     const nodes =
       stubs.length > 0 ? active(service) : hosts.flatMap(({ id }) => (drbd.isInUse(service, id) ? id : []));
     return nodes.filter(
-      (node) => !world().host(node).paused && simulated.active(service, node).size >= stubs.length,
+      (node) => !world().host(node).paused && simulated.activeResources(service, node).length >= stubs.length,
     );
   }
 
@@ -91,7 +91,7 @@ export function createUptime(
     const { drbd, hosts } = world();
     for (const device of drbd.devices) {
       const { written } = device;
-      if (!hosts.some(({ id }) => drbd.isUsed(device, id))) progress.delete(device);
+      if (!hosts.some(({ id }) => drbd.writer(device, id) !== undefined)) progress.delete(device);
       else progress.set(device, { written, isStalled: progress.get(device)?.written === written });
     }
     for (const service of watched) update(service);

@@ -1,12 +1,12 @@
 /** `picket migrate --cancel` on simulated clusters, whose safety rules are checked at every step. */
 import { describe, expect, test } from 'vitest';
 import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
-import type { Manner } from '#src/sim/guests.ts';
 import { asked, prefers, runningCluster, serviceOn, statusOf } from '#test/cluster/support/cluster.ts';
 import { expectNoRestart, guest, guestOnDrbd, places, waitsOn } from '#test/cluster/support/guests.ts';
 import { sample } from '#test/runner/full-length.ts';
 import type { Action } from '#test/simulator/actions/action.ts';
 import type { ClusterPlan } from '#test/simulator/cluster-config.ts';
+import type { Manner } from '#test/simulator/guests.ts';
 import type { World } from '#test/simulator/world-type.ts';
 
 const A = 'service:a';

@@ -1,7 +1,7 @@
 /** The replication cable fails while both nodes are Primary for a live migration. The simulator checks S1, S5 and S6. */
 import { expect, onTestFinished, test } from 'vitest';
-import type { Manner } from '#src/sim/guests.ts';
 import type { Action } from '#test/simulator/actions/action.ts';
+import type { Manner } from '#test/simulator/guests.ts';
 import { CABLE, NODES, pairXml, RECOMMENDED } from '#test/simulator/pair/config.ts';
 import { readSimulationConfig } from '#test/simulator/scenario/config.ts';
 import { createWorldFrom } from '#test/simulator/world.ts';

@@ -179,7 +179,7 @@ test.each(['UpToDate', 'Consistent'])(
     const other = { isDefined: true, disk, peerOutdated: disk === 'UpToDate', diverged: true, data: 0 };
     Object.assign(world.drbd.side(deviceOf(world), 1), other);
     // The shared secrets differ, so the two disks never connect.
-    deviceOf(world).decided = true;
+    world.drbd.historyOf(deviceOf(world)).decided = true;
     await rejoin(world, 'has left');
     await simulate(world, { kind: 'operator', node: 1, verb: 'restart', service: WEB });
     expect(world.where(WEB)).toEqual([2]);

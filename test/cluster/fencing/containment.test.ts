@@ -3,7 +3,6 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { recentFalseProofs } from '#src/cluster/fencing/status.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import { toLedger } from '#src/membership/ledger.ts';
-import { guestAgent } from '#src/sim/guest-agent.ts';
 import { check } from '#src/views/status/check.ts';
 import {
   asked,
@@ -15,6 +14,7 @@ import {
   statusOf,
 } from '#test/cluster/support/cluster.ts';
 import { guest } from '#test/cluster/support/guests.ts';
+import { guestAgent } from '#test/simulator/agents.ts';
 import { readLedger } from '#test/simulator/rules/ledger-file.ts';
 import type { World } from '#test/simulator/world-type.ts';
 

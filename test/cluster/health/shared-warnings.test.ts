@@ -3,10 +3,10 @@ import { expect, onTestFinished, test } from 'vitest';
 import { createRegistry } from '#src/agents/registry.ts';
 import { OWN_WARNINGS } from '#src/cluster/ledger/warning-records.ts';
 import type { Agent, MonitorResult } from '#src/config/agent.ts';
-import { simAgent } from '#src/sim/services.ts';
 import { check } from '#src/views/status/check.ts';
 import { serviceRows } from '#src/views/status/services.ts';
 import { isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+import { simAgent } from '#test/simulator/agents.ts';
 import { createWorld } from '#test/simulator/world.ts';
 
 const PAUSED: MonitorResult = { status: 'degraded', reason: 'the guest is paused' };

@@ -2,12 +2,12 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { configText } from '#src/sim/daemon-run.ts';
-import { BMC_WATCHDOG } from '#src/sim/watchdog.ts';
 import { failoverTimeNotes } from '#src/views/doctor/failover-time.ts';
 import { AS_IN_THE_GUIDE, NODES } from '#test/simulator/pair/config.ts';
 import { OPERATIONS } from '#test/simulator/pair/operations.ts';
 import { createPair } from '#test/simulator/pair/pair.ts';
 import { UNAFFECTED } from '#test/simulator/pair/trial.ts';
+import { BMC_WATCHDOG } from '#test/simulator/watchdog.ts';
 
 test("doctor's steps convert a watchdog in the BMC to <bmc_timer> without disturbing the client", async () => {
   const xml = `<watchdog device="${BMC_WATCHDOG}" timeout="60s"/>`;

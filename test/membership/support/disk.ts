@@ -1,7 +1,7 @@
 /** A simulated disk with the files of one daemon. */
 import type { Files } from '#src/base/ports.ts';
 import { createTimeline, type Timeline } from '#src/sim/clock.ts';
-import { createDisk, type Disk } from '#src/sim/disk.ts';
+import { Disk } from '#src/sim/disk.ts';
 import { createFiles } from '#src/sim/files.ts';
 import { createLife, type Life } from '#src/sim/life.ts';
 import { createProcesses } from '#src/sim/processes.ts';
@@ -16,7 +16,7 @@ export interface TestDisk {
   done<T>(work: Promise<T>): Promise<T>;
 }
 
-export function testDisk(disk: Disk = createDisk(), seed = 1): TestDisk {
+export function testDisk(disk: Disk = new Disk(), seed = 1): TestDisk {
   const timeline = createTimeline();
   const life = createLife();
   const processes = createProcesses(timeline, new Map());

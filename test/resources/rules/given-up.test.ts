@@ -4,11 +4,11 @@ import { createRegistry } from '#src/agents/registry.ts';
 import type { Agent } from '#src/config/agent.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
-import { simAgent } from '#src/sim/services.ts';
 import { ports } from '#test/agents/fixture.ts';
 import { until } from '#test/host/until.ts';
 import { makeLocalFixture, reasonOf, web } from '#test/resources/node/local-fixture.ts';
 import { NOW } from '#test/resources/service-samples.ts';
+import { simAgent } from '#test/simulator/agents.ts';
 
 const WEB = 'service:web';
 const guest = { ...RESOURCE_DEFAULTS, type: 'guest', name: 'guest', id: 'guest:guest' };

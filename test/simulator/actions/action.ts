@@ -5,13 +5,13 @@
 
 import type { RestrictVerb, ServiceVerb } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/base/ports.ts';
-import type { DiskMode } from '#src/sim/disk.ts';
-import type { Manner } from '#src/sim/guests.ts';
 import type { InterfaceMode, SocketCall } from '#src/sim/interfaces.ts';
-import type { WorkingResets } from '#src/sim/watchdog.ts';
+import type { DiskMode } from '#test/simulator/disk.ts';
 import type { Errno } from '#test/simulator/errnos.ts';
+import type { Manner } from '#test/simulator/guests.ts';
 import type { KeyFile } from '#test/simulator/key-files.ts';
 import type { KernelVersion } from '#test/simulator/lock-manager.ts';
+import type { WorkingResets } from '#test/simulator/watchdog.ts';
 
 /** A node ID. */
 type At = number;

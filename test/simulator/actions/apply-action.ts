@@ -3,9 +3,9 @@
 import { startOrder } from '#src/config/resources/order.ts';
 import { LEDGER } from '#src/sim/daemon-run.ts';
 import { RESTART_MS } from '#src/sim/host.ts';
-import { FAIR } from '#src/sim/network.ts';
 import type { OpenConnection } from '#src/sim/sessions.ts';
 import type { TestHost } from '#test/simulator/host.ts';
+import { FAIR } from '#test/simulator/network.ts';
 import type { World } from '#test/simulator/world-type.ts';
 import type { Action } from './action.ts';
 import { type AdviceParts, followAdvice } from './advice.ts';

@@ -1,10 +1,10 @@
-import type { Disk } from '#src/sim/disk.ts';
 import type { Dice } from '#src/sim/random.ts';
+import type { TestDisk } from '#test/simulator/disk.ts';
 
 const FLIPPED_BITS = 3;
 
 /** Flips bits in a file. Returns false if the file is missing or empty. */
-export function corruptFile({ files, damaged }: Disk, path: string, dice: Dice): boolean {
+export function corruptFile({ files, damaged }: TestDisk, path: string, dice: Dice): boolean {
   const content = files.get(path)?.safe;
   if (content === undefined || content.length === 0) return false;
   const corrupted = Uint8Array.from(content);

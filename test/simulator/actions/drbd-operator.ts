@@ -1,7 +1,7 @@
 /** An operator who chooses a copy of a DRBD device, and who later resolves the resulting split brain. */
 import { hasCode } from '#src/conditions/catalog.ts';
 import type { Step } from '#src/conditions/step.ts';
-import { applyChoice, type Device, isSplit } from '#src/sim/drbd-device.ts';
+import { type Device, isSplit } from '#src/sim/drbd-device.ts';
 import { drbdadm } from '#src/sim/drbd-tools.ts';
 import type { World } from '#test/simulator/world-type.ts';
 import { keepUnplugged } from './unplugged.ts';
@@ -14,7 +14,7 @@ export function useData(world: World, node: number, resource: string): boolean {
   const command = { resource, node: name, who: 'operator' };
   void daemon.drbd.useData({ ...command, dryRun: true }).then(async ({ code }) => {
     if (code !== 'SUCCESS' || world.host(node).daemon !== daemon) return;
-    world.drbd.side(device, node).chosen = true;
+    world.drbd.copyOf(world.drbd.side(device, node)).chosen = true;
     await daemon.drbd.useData(command);
   });
   return !device.connected;
@@ -30,7 +30,8 @@ export function useAllData(world: World, node: number, confirmDown: boolean): bo
     const sides = world.drbd.devices.flatMap((device) =>
       device.connected ? [] : world.drbd.side(device, node),
     );
-    for (const side of sides) side.chosen ||= side.role !== 'Primary' && side.disk !== 'Inconsistent';
+    for (const side of sides)
+      world.drbd.copyOf(side).chosen ||= side.role !== 'Primary' && side.disk !== 'Inconsistent';
     for (const { id, powered } of world.hosts) if (confirmDown && !powered) keepUnplugged(world, id, false);
     await daemon.drbd.useAllData(command);
   });
@@ -52,10 +53,11 @@ export function resolveSplitBrains(world: World, node: number): boolean {
     const warning = conditions.find(
       (one) => hasCode(one, 'drbd.split-brain') && one.resource === device.name,
     );
+    const { excused } = world.drbd.historyOf(device);
     // After a false fence result, Picket cannot determine which copies were written.
-    if (!device.excused && warning === undefined) continue;
+    if (!excused && warning === undefined) continue;
     const proposed = warning?.steps.filter(({ command }) => command[0] === 'drbdadm') ?? [];
-    void run(world, device, proposed.length > 0 && !device.excused ? proposed : ownSteps(world, device));
+    void run(world, device, proposed.length > 0 && !excused ? proposed : ownSteps(world, device));
     found = true;
   }
   return found;
@@ -77,7 +79,8 @@ async function run(world: World, device: Device, steps: readonly Step[]): Promis
   for (const { command, on } of steps) {
     const host = world.hosts.find(({ name }) => name === on);
     if (host === undefined) throw new Error(`no node specified for ${command.join(' ')}`);
-    if (command.includes('--discard-my-data')) applyChoice(device, world.drbd.side(device, 3 - host.id));
+    if (command.includes('--discard-my-data'))
+      world.drbd.applyChoice(device, world.drbd.side(device, 3 - host.id));
     await drbdadm(world.drbd, host.id, device, command.slice(1));
   }
   world.drbd.changed();

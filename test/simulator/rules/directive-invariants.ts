@@ -8,7 +8,7 @@ import { directive } from '#src/cluster/ledger/directive-records.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import type { SimHost } from '#src/sim/host.ts';
+import type { TestHost } from '#test/simulator/host.ts';
 import type { ReportViolation } from '#test/simulator/rules/invariants.ts';
 import { compareEpochs } from './epochs.ts';
 import { readLedger } from './ledger-file.ts';
@@ -31,7 +31,7 @@ export interface DirectiveInvariants {
 }
 
 export interface DirectiveInvariantsDeps {
-  readonly hosts: readonly SimHost[];
+  readonly hosts: readonly TestHost[];
   readonly now: () => Millis;
   readonly report: ReportViolation;
 }
@@ -69,7 +69,7 @@ export function createDirectiveInvariants({
   /** The last directive for each key. `stands` is true if it set a restriction and was acknowledged. */
   const directives = new Map<string, { stands: boolean }>();
 
-  function read(host: SimHost): DurableState | undefined {
+  function read(host: TestHost): DurableState | undefined {
     return readLedger(host.disk);
   }
 
@@ -97,7 +97,7 @@ export function createDirectiveInvariants({
   }
 
   /** Calls `visit` for every member of the node's active view that has stored that view or a newer one. */
-  function members(node: number, visit: (host: SimHost, state: DurableState) => void): void {
+  function members(node: number, visit: (host: TestHost, state: DurableState) => void): void {
     const view = hosts.find(({ id }) => id === node)?.daemon?.activeView;
     for (const { id } of view?.members ?? []) {
       const host = hosts.find((one) => one.id === id);

@@ -5,8 +5,8 @@
  */
 import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { SimHost } from '#src/sim/host.ts';
 import type { Network } from '#src/sim/network.ts';
+import type { TestHost } from '#test/simulator/host.ts';
 import { answersPing } from '#test/simulator/ping-target.ts';
 import type { Contact } from './contact.ts';
 
@@ -23,7 +23,7 @@ export interface EarlyFences {
 export interface EarlyFencesDeps {
   readonly config: ClusterConfig;
   readonly network: Network;
-  readonly host: (id: number) => SimHost;
+  readonly host: (id: number) => TestHost;
   readonly contact: Pick<Contact, 'lastHeard'>;
   readonly now: () => Millis;
 }

@@ -2,8 +2,8 @@
 import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { SimHost } from '#src/sim/host.ts';
-import type { ServiceWorld } from '#src/sim/services.ts';
 import type { Invariants } from '#test/simulator/rules/invariants.ts';
+import type { TestServices } from '#test/simulator/services.ts';
 import type { Contact } from './contact.ts';
 import type { Exempt } from './counts.ts';
 
@@ -19,7 +19,7 @@ export interface ExemptionsDeps {
   readonly hosts: readonly SimHost[];
   readonly contact: Pick<Contact, 'lastHeard'>;
   readonly invariants: Pick<Invariants, 'excused' | 'endExcuse' | 'where'>;
-  readonly services: Pick<ServiceWorld, 'manners'>;
+  readonly services: Pick<TestServices, 'manners'>;
   readonly hasQuorum: (node: number) => boolean;
   readonly now: () => Millis;
   readonly exempt: Exempt;

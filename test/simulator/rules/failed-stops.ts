@@ -1,7 +1,7 @@
 /** Judges the fences for `on_stop_failure="fence"` (S7) by what happened in the simulated world. */
 import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import type { DrbdWorld } from '#src/sim/drbd.ts';
+import type { TestDrbd } from '#test/simulator/drbd.ts';
 import type { Invariants } from '#test/simulator/rules/invariants.ts';
 
 export interface FailedStops {
@@ -21,7 +21,7 @@ export interface FailedStopsDeps {
   readonly now: () => Millis;
   readonly isPowered: (node: number) => boolean;
   readonly invariants: Pick<Invariants, 'where' | 'report'>;
-  readonly drbd: Pick<DrbdWorld, 'devices'>;
+  readonly drbd: Pick<TestDrbd, 'devices'>;
 }
 
 export function createFailedStops({

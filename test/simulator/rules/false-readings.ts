@@ -6,7 +6,8 @@ import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Timeline } from '#src/sim/clock.ts';
 import type { SimHost } from '#src/sim/host.ts';
-import type { Network, Place } from '#src/sim/network.ts';
+import type { Place } from '#src/sim/network.ts';
+import type { TestNetwork } from '#test/simulator/network.ts';
 import { answersPing } from '#test/simulator/ping-target.ts';
 import type { Invariants } from '#test/simulator/rules/invariants.ts';
 
@@ -23,7 +24,7 @@ export interface FalseReadings {
 export interface FalseReadingsDeps {
   readonly config: ClusterConfig;
   readonly timeline: Timeline;
-  readonly network: Network;
+  readonly network: TestNetwork;
   readonly host: (id: number) => SimHost;
   readonly invariants: Pick<Invariants, 'excuse' | 'nodeProven'>;
 }

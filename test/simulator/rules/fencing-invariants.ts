@@ -12,7 +12,7 @@
 import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
-import type { SimHost } from '#src/sim/host.ts';
+import type { TestHost } from '#test/simulator/host.ts';
 import type { ReportViolation } from '#test/simulator/rules/invariants.ts';
 import type { ContactHistory } from './contact.ts';
 import type { Exempt, Exemption } from './counts.ts';
@@ -35,7 +35,7 @@ type Landed = () => boolean;
 
 export interface FencingInvariantsDeps {
   readonly config: ClusterConfig;
-  readonly host: (id: number) => SimHost;
+  readonly host: (id: number) => TestHost;
   readonly contact: ContactHistory;
   /** Whether the node's active view has quorum. */
   readonly hasQuorum: (node: number) => boolean;

@@ -5,10 +5,10 @@
  */
 import type { Epoch, Member } from '#src/membership/types.ts';
 import { LEDGER } from '#src/sim/daemon-run.ts';
-import type { SimHost } from '#src/sim/host.ts';
 import { readEpoch } from '#src/wire/epochs.ts';
 import { decodeFrame, type Frame } from '#src/wire/frames.ts';
 import { picket } from '#src/wire/messages.ts';
+import type { TestHost } from '#test/simulator/host.ts';
 import type { ReportViolation } from '#test/simulator/rules/invariants.ts';
 import { compareEpochs, showEpoch } from './epochs.ts';
 import { readLedgerHead } from './ledger-file.ts';
@@ -19,7 +19,7 @@ export interface FrameInvariants {
 }
 
 export function createFrameInvariants(
-  host: (id: number) => SimHost,
+  host: (id: number) => TestHost,
   report: ReportViolation,
 ): FrameInvariants {
   /** Members of each proposal, by its epoch. */

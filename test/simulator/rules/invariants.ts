@@ -1,7 +1,7 @@
 /**
  * Checks S1, S2 and S7, the safety rules for services, against the real state of the simulated world: where each
  * service runs, and where it has not been proven stopped. The daemons' own state is ignored.
- * The other rules are checked in src/sim/drbd.ts (S5, S6) and in this directory.
+ * The other rules are checked in ../drbd.ts (S5, S6) and in this directory.
  */
 
 import type { Millis } from '#src/base/ports.ts';
@@ -32,7 +32,19 @@ export class Violation extends Error {
 /** Reports a violation. The run ends after the current step. */
 export type ReportViolation = (rule: string, description: string) => void;
 
-export interface Invariants extends Required<Activity> {
+export interface Invariants extends Activity {
+  /** An agent has begun to start the service, which may now be running on the node until proven otherwise. */
+  startBegan(service: string, node: number, resource?: string): void;
+  /** A migration has begun, so the service may now also be running on the target. */
+  comes(service: string, from: number, to: number, resource?: string): void;
+  /** The service is proven stopped on the node by a successful stop or a probe. */
+  proven(service: string, node: number, resource?: string): void;
+  stopFailed(service: string, node: number): void;
+  /** Pauses or resumes an active guest. Returns false if nothing has changed. */
+  setPaused(service: string, node: number, is: boolean, resource?: string): boolean;
+  /** The nodes whose fence device has reported a false result. */
+  readonly excused: ReadonlySet<number>;
+  readonly report: ReportViolation;
   /**
    * An operator started the resource without Picket, which is not a violation. While that copy is active, however, it
    * is a violation for Picket to start any resource of the service on that node.

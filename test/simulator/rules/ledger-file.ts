@@ -1,7 +1,7 @@
 /** Reads the ledger file of a simulated host for the invariants; each content is decoded once. */
 import { type DurableState, decode } from '#src/membership/ledger-store.ts';
 import { LEDGER } from '#src/sim/daemon-run.ts';
-import type { Disk } from '#src/sim/disk.ts';
+import type { TestDisk } from '#test/simulator/disk.ts';
 
 /** The ledger without its records, which make up most of the file. */
 type LedgerHead = Omit<DurableState, 'records'>;
@@ -10,7 +10,7 @@ const whole = new WeakMap<Uint8Array, { readonly state: DurableState | undefined
 const heads = new WeakMap<Uint8Array, { readonly head: LedgerHead | undefined }>();
 
 /** Returns the ledger as it would be after a power loss, or undefined if it is missing or damaged. */
-export function readLedger({ files }: Disk): DurableState | undefined {
+export function readLedger({ files }: Pick<TestDisk, 'files'>): DurableState | undefined {
   const bytes = files.get(LEDGER)?.safe;
   if (bytes === undefined) return undefined;
   const known = whole.get(bytes);
@@ -21,7 +21,7 @@ export function readLedger({ files }: Disk): DurableState | undefined {
 }
 
 /** As `readLedger`, without the records. */
-export function readLedgerHead(disk: Disk): LedgerHead | undefined {
+export function readLedgerHead(disk: TestDisk): LedgerHead | undefined {
   const bytes = disk.files.get(LEDGER)?.safe;
   if (bytes === undefined) return undefined;
   const known = heads.get(bytes);

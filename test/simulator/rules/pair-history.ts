@@ -1,8 +1,8 @@
 /** Derives from the simulated world what each of two hosts can know about its peer. L1 to L3 use this to judge an outage. */
 import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { SimHost } from '#src/sim/host.ts';
 import type { Network } from '#src/sim/network.ts';
+import type { TestHost } from '#test/simulator/host.ts';
 
 export interface PairHistory {
   /** Call this several times per second. */
@@ -37,7 +37,7 @@ export interface PairHistory {
 
 export interface PairHistoryDeps {
   readonly config: ClusterConfig;
-  readonly hosts: readonly SimHost[];
+  readonly hosts: readonly TestHost[];
   readonly network: Network;
   readonly now: () => Millis;
   readonly hasWitness: (node: number) => boolean;
@@ -54,15 +54,15 @@ const REARM_MS: Millis = 2_000;
 /** The witness needs up to two periodic writes to detect that its disk has failed or recovered. */
 const DISK_TEST_MS: Millis = 125_000;
 
-export function isManaged({ hasDaemon, still }: SimHost): boolean {
+export function isManaged({ hasDaemon, still }: TestHost): boolean {
   return hasDaemon && !still;
 }
 
-export function canStore({ disk }: SimHost): boolean {
+export function canStore({ disk }: TestHost): boolean {
   return disk.writes === 'ok' || disk.writes === 'slow';
 }
 
-export function works(host: SimHost): boolean {
+export function works(host: TestHost): boolean {
   return isManaged(host) && canStore(host);
 }
 
@@ -86,7 +86,7 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
   const hadHungDisk = new Set<number>();
   let diskFailedAt = -Infinity;
   /** The daemon that left last, which may still be exiting. */
-  let departed: SimHost['daemon'];
+  let departed: TestHost['daemon'];
 
   /** Returns for how long the state has held without interruption. */
   function duration(state: string, holds: boolean): Millis {
@@ -97,9 +97,9 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
 
   const areLinked = (): boolean =>
     config.heartbeat.links.some((_, link) => network.passes(1, 2, link) && network.passes(2, 1, link));
-  const peerOf = (node: number): SimHost => hosts.find(({ id }) => id !== node) as SimHost;
+  const peerOf = (node: number): TestHost => hosts.find(({ id }) => id !== node) as TestHost;
 
-  function sampleReboot(host: SimHost): void {
+  function sampleReboot(host: TestHost): void {
     const { id, losses } = host;
     const { at = -Infinity, losses: before } = leftAlone.get(id) ?? {};
     if (now() - at <= CONTACT_MS && losses !== before) failedWithPeer.add(id);

@@ -5,7 +5,7 @@
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { SimHost } from '#src/sim/host.ts';
+import type { TestHost } from '#test/simulator/host.ts';
 import type { ReportViolation } from '#test/simulator/rules/invariants.ts';
 
 export interface PeerInvariants {
@@ -17,7 +17,7 @@ export interface PeerInvariants {
 
 export interface PeerInvariantsDeps {
   readonly config: () => ClusterConfig;
-  readonly hosts: readonly SimHost[];
+  readonly hosts: readonly TestHost[];
   /** The maximum time that a packet can be in flight, including reordered packets. */
   readonly flight: () => Millis;
   readonly now: () => Millis;
@@ -35,8 +35,8 @@ export function createPeerInvariants({
   report,
 }: PeerInvariantsDeps): PeerInvariants {
   /** The daemon that reported a peer as up, keyed by observer and peer. */
-  const up = new Map<string, SimHost['daemon']>();
-  const find = (id: number): SimHost | undefined => hosts.find((one) => one.id === id);
+  const up = new Map<string, TestHost['daemon']>();
+  const find = (id: number): TestHost | undefined => hosts.find((one) => one.id === id);
 
   return {
     onEvent(node, { name, node: about }) {

@@ -9,7 +9,7 @@ import { withInherited } from '#src/config/services/inherited.ts';
 import { commonApartGroup } from '#src/config/services/keep-apart.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import { FAILURE_TIMEOUT } from '#src/resources/rules/failed-starts.ts';
-import type { SimHost } from '#src/sim/host.ts';
+import type { TestHost } from '#test/simulator/host.ts';
 import type { Invariants } from '#test/simulator/rules/invariants.ts';
 import type { ContactHistory } from './contact.ts';
 import type { Exempt } from './counts.ts';
@@ -43,7 +43,7 @@ export interface StopInvariants {
 
 export interface StopInvariantsDeps {
   readonly config: ClusterConfig;
-  readonly hosts: () => readonly SimHost[];
+  readonly hosts: () => readonly TestHost[];
   readonly now: () => Millis;
   readonly invariants: Pick<Invariants, 'where' | 'report' | 'excused'>;
   readonly contact: ContactHistory;

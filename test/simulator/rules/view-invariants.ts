@@ -10,7 +10,7 @@ import type { DurableState } from '#src/membership/ledger-store.ts';
 import type { LedgerRecord, Member, NodeStanding, View } from '#src/membership/types.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { LEDGER } from '#src/sim/daemon-run.ts';
-import type { SimHost } from '#src/sim/host.ts';
+import type { TestHost } from '#test/simulator/host.ts';
 import type { ReportViolation } from '#test/simulator/rules/invariants.ts';
 import { compareEpochs, showEpoch } from './epochs.ts';
 import { readLedger } from './ledger-file.ts';
@@ -32,7 +32,7 @@ export interface ViewInvariants {
 
 export interface ViewInvariantsDeps {
   readonly config: () => ClusterConfig;
-  readonly hosts: readonly SimHost[];
+  readonly hosts: readonly TestHost[];
   readonly now: () => Millis;
   readonly report: ReportViolation;
   /** The witness has granted this view its vote. */
@@ -40,7 +40,7 @@ export interface ViewInvariantsDeps {
 }
 
 interface Seen {
-  readonly daemon: SimHost['daemon'];
+  readonly daemon: TestHost['daemon'];
   /** The last view that was active in this run of the daemon. */
   readonly view: View | undefined;
   readonly endedAt: Millis | undefined;

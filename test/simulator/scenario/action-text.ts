@@ -1,10 +1,10 @@
 /** Reads and writes actions as lines of a scenario: `cut node1 -> node2 on sn`. */
 
-import type { DiskMode } from '#src/sim/disk.ts';
-import type { Manner } from '#src/sim/guests.ts';
 import type { InterfaceMode } from '#src/sim/interfaces.ts';
 import type { Action, DeviceMode } from '#test/simulator/actions/action.ts';
+import type { DiskMode } from '#test/simulator/disk.ts';
 import { ERRNOS } from '#test/simulator/errnos.ts';
+import type { Manner } from '#test/simulator/guests.ts';
 import type { KeyFile } from '#test/simulator/key-files.ts';
 import {
   choice,

@@ -1,8 +1,8 @@
 /** The clusters and faults of random scenarios with `fast_failover`. */
 import type { Millis } from '#src/base/ports.ts';
 import type { Dice } from '#src/sim/random.ts';
-import { BMC_WATCHDOG } from '#src/sim/watchdog.ts';
 import type { Action, Planned } from '#test/simulator/actions/action.ts';
+import { BMC_WATCHDOG } from '#test/simulator/watchdog.ts';
 import type { RandomCluster } from './cluster.ts';
 import { type Invent, type Later, later, now, pair, soon } from './faults.ts';
 

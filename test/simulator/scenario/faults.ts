@@ -4,10 +4,10 @@
  */
 import type { ServiceVerb } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/base/ports.ts';
-import type { DiskMode } from '#src/sim/disk.ts';
-import type { Manner } from '#src/sim/guests.ts';
 import type { Dice } from '#src/sim/random.ts';
 import type { Action, DeviceMode } from '#test/simulator/actions/action.ts';
+import type { DiskMode } from '#test/simulator/disk.ts';
+import type { Manner } from '#test/simulator/guests.ts';
 import type { RandomCluster } from './cluster.ts';
 
 /** An action with its offset in ms from the start of its fault. */

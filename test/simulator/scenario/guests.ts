@@ -3,9 +3,9 @@
  * random generator leaves the seed's other actions unchanged.
  */
 import type { Millis } from '#src/base/ports.ts';
-import type { Manner } from '#src/sim/guests.ts';
 import { createDice, type Dice } from '#src/sim/random.ts';
 import type { Action, Planned } from '#test/simulator/actions/action.ts';
+import type { Manner } from '#test/simulator/guests.ts';
 import type { RandomCluster } from './cluster.ts';
 import { pair } from './faults.ts';
 import { hasFeature } from './features.ts';

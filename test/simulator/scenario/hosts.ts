@@ -6,10 +6,10 @@
 
 import type { Millis } from '#src/base/ports.ts';
 import type { SocketCall } from '#src/sim/interfaces.ts';
-import { WHOLE_MTU } from '#src/sim/network.ts';
 import { createDice, type Dice } from '#src/sim/random.ts';
 import type { Action, Planned } from '#test/simulator/actions/action.ts';
 import { ERRNOS } from '#test/simulator/errnos.ts';
+import { WHOLE_MTU } from '#test/simulator/network.ts';
 import type { RandomCluster } from './cluster.ts';
 import { type Invent, type Later, later, now, soon } from './faults.ts';
 import { hasFeature } from './features.ts';

@@ -1,10 +1,10 @@
 /** The faults and operations of which a sequence consists. Any of them can occur in any state. */
 import type { Millis } from '#src/base/ports.ts';
-import type { DiskMode } from '#src/sim/disk.ts';
-import type { WorkingResets } from '#src/sim/watchdog.ts';
 import type { Action } from '#test/simulator/actions/action.ts';
 import type { DiskSpeed } from '#test/simulator/data-disks.ts';
+import type { DiskMode } from '#test/simulator/disk.ts';
 import { isManaged } from '#test/simulator/rules/pair-history.ts';
+import type { WorkingResets } from '#test/simulator/watchdog.ts';
 import { pullCords, repairDataDisk, setCable, setDataDisk } from '../faults.ts';
 import type { Pair } from '../pair.ts';
 import { PORTS, type Port } from '../switch.ts';

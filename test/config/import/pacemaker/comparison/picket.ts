@@ -1,7 +1,7 @@
 /** Runs an imported cluster.xml in Picket's simulator, and reports the outcome by the IDs of the original primitives. */
 import type { Millis } from '#src/base/ports.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
-import type { Device } from '#src/sim/drbd-device.ts';
+import { type Device, sideOf } from '#src/sim/drbd-device.ts';
 import type { SimHost } from '#src/sim/host.ts';
 import { createSimulatedCluster, type SimulatedCluster } from '#src/sim/whatif/cluster.ts';
 import { happen } from '#src/sim/whatif/happen.ts';
@@ -90,7 +90,9 @@ function nodesOf(cluster: SimulatedCluster, service: string, resource: ResourceC
   const { world, config } = cluster;
   const device = deviceOf(cluster, resource);
   if (device === undefined)
-    return world.hosts.filter(({ id }) => world.services.active(service, id).has(keyOf(resource)));
+    return world.hosts.filter(({ id }) =>
+      world.services.activeResources(service, id).includes(keyOf(resource)),
+    );
   const only = config.services.find(({ id }) => id === service)?.only;
   return world.hosts.filter(({ id }) => (only ?? id) === id && device.sides[id - 1]?.role === 'Primary');
 }
@@ -101,12 +103,15 @@ function nodesOf(cluster: SimulatedCluster, service: string, resource: ResourceC
  */
 function countStarts({ world }: SimulatedCluster): Map<string, number> {
   const starts = new Map<string, number>();
-  const { program, active } = world.services;
+  const program = world.services.program.bind(world.services);
   world.services.program = (node) => (run) => {
     const [operation, service = '', resource = ''] = run.command.args;
     const key = `${service} ${resource}`;
     const isStart = operation === 'start' && !resource.startsWith('drbd:');
-    if (isStart && !world.hosts.some(({ id }) => active(service, id).has(resource)))
+    if (
+      isStart &&
+      !world.hosts.some(({ id }) => world.services.activeResources(service, id).includes(resource))
+    )
       starts.set(key, (starts.get(key) ?? 0) + 1);
     program(node)(run);
   };
@@ -167,7 +172,7 @@ function crash(cluster: SimulatedCluster, service: string, resource: ResourceCon
     world.services.crash(service, host.id, keyOf(resource));
     stubAgents.died(service, host.name);
   } else {
-    world.drbd.side(device, host.id).role = 'Secondary';
+    sideOf(device, host.id).role = 'Secondary';
     world.drbd.changed();
   }
 }
