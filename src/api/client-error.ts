@@ -13,6 +13,8 @@ export type ControlErrorKind =
   /** The response did not come from picketd. */
   | 'protocol';
 
+type Message = string | { readonly summary: string; readonly remedy: Advice };
+
 export class ControlError extends Error {
   override readonly name = 'ControlError';
   readonly kind: ControlErrorKind;
@@ -25,7 +27,7 @@ export class ControlError extends Error {
   readonly steps: readonly Step[];
   constructor(
     kind: ControlErrorKind,
-    message: string | { readonly summary: string; readonly remedy: Advice },
+    message: Message,
     problem?: Readonly<Record<string, unknown>>,
     code?: string,
   ) {
@@ -92,42 +94,24 @@ export function timeoutError(after: Millis): ControlError {
 export function asControlError(error: unknown, socketPath: string, daemon = 'picketd'): ControlError {
   if (error instanceof ControlError) return error;
   const code = (error as NodeJS.ErrnoException | null | undefined)?.code;
-  switch (code) {
-    case 'ENOENT':
-    case 'ECONNREFUSED':
-    case 'ENOTSOCK':
-    case 'ENOTDIR': {
-      const summary = `picketd is not running on this host (cannot connect to ${socketPath})`;
-      const remedy = advise`. Start it with ${START}; if it exits again, check ${JOURNAL}`;
-      return new ControlError('no-daemon', { summary, remedy }, undefined, code);
-    }
-    case 'EACCES':
-    case 'EPERM': {
-      const text = `permission denied for ${socketPath}; run as root or join the group picket`;
-      return new ControlError('denied', text, undefined, code);
-    }
-    case 'ECONNRESET':
-    case 'EPIPE':
-    case 'ERR_STREAM_PREMATURE_CLOSE': {
-      const text = `${daemon} at ${socketPath} closed the connection before responding; a command may still be running (see picket status)`;
-      return new ControlError('gone', text, undefined, code);
-    }
-    case 'EAGAIN': {
-      const text = `${daemon} at ${socketPath} has too many clients; try again`;
-      return new ControlError('timeout', text, undefined, code);
-    }
-    case 'EINVAL':
-    case 'ENAMETOOLONG':
-      return new ControlError(
-        'no-daemon',
-        `${socketPath} is too long for a Unix socket path`,
-        undefined,
-        code,
-      );
-    default:
-      return new ControlError(
-        'protocol',
-        `the response from ${socketPath} did not come from ${daemon} (${errorMessage(error)})`,
-      );
+  const isOneOf = (...codes: readonly string[]): boolean => codes.includes(code ?? '');
+  const failure = (kind: ControlErrorKind, message: Message): ControlError =>
+    new ControlError(kind, message, undefined, code);
+  if (isOneOf('ENOENT', 'ECONNREFUSED', 'ENOTSOCK', 'ENOTDIR'))
+    return failure('no-daemon', {
+      summary: `picketd is not running on this host (cannot connect to ${socketPath})`,
+      remedy: advise`. Start it with ${START}; if it exits again, check ${JOURNAL}`,
+    });
+  if (isOneOf('EACCES', 'EPERM'))
+    return failure('denied', `permission denied for ${socketPath}; run as root or join the group picket`);
+  if (isOneOf('ECONNRESET', 'EPIPE', 'ERR_STREAM_PREMATURE_CLOSE')) {
+    const text = `${daemon} at ${socketPath} closed the connection before responding; a command may still be running (see picket status)`;
+    return failure('gone', text);
   }
+  if (code === 'EAGAIN')
+    return failure('timeout', `${daemon} at ${socketPath} has too many clients; try again`);
+  if (isOneOf('EINVAL', 'ENAMETOOLONG'))
+    return failure('no-daemon', `${socketPath} is too long for a Unix socket path`);
+  const text = `the response from ${socketPath} did not come from ${daemon} (${errorMessage(error)})`;
+  return new ControlError('protocol', text);
 }

@@ -13,7 +13,7 @@ export function createMapped(table: MappedType, ocf: Agent): Agent {
   const { objection, disks } = ocf;
   return {
     type: table.type,
-    primary: table.primary,
+    primary: table.primary ?? 'name',
     attributes: table.attributes,
     openAttributes: false,
     timing: ocf.timing,

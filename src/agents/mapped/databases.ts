@@ -15,7 +15,6 @@ import { joined } from './servers.ts';
 
 export const MYSQL: MappedType = {
   type: 'mysql',
-  primary: 'name',
   agent: 'heartbeat:mysql',
   attributes: [
     NAME,
@@ -53,7 +52,6 @@ export const MYSQL: MappedType = {
 
 export const POSTGRES: MappedType = {
   type: 'postgres-8',
-  primary: 'name',
   agent: 'heartbeat:pgsql',
   attributes: [
     NAME,
@@ -81,7 +79,6 @@ const LOCKFILE = needless('lockfile');
 
 export const ORAINSTANCE: MappedType = {
   type: 'orainstance',
-  primary: 'name',
   agent: 'heartbeat:oracle',
   attributes: [
     passed('name', 'sid', { required: true }),
@@ -97,7 +94,6 @@ export const ORAINSTANCE: MappedType = {
 
 export const ORALISTENER: MappedType = {
   type: 'oralistener',
-  primary: 'name',
   agent: 'heartbeat:oralsnr',
   attributes: [
     passed('name', 'listener', { required: true }),
@@ -134,7 +130,6 @@ const BASE_ONLY = 'set type="base", and add a <script .../> for any other compon
 /** The first part of oracledb, with all its attributes. */
 export const ORACLEDB_LISTENER: MappedType = {
   type: 'oracledb',
-  primary: 'name',
   agent: 'heartbeat:oralsnr',
   attributes: [
     ...DB_ATTRIBUTES,
@@ -165,7 +160,6 @@ export const ORACLEDB_LISTENER: MappedType = {
 /** The second part of oracledb. */
 export const ORACLEDB_INSTANCE: MappedType = {
   type: 'oracledb',
-  primary: 'name',
   agent: 'heartbeat:oracle',
   attributes: DB_ATTRIBUTES,
 };

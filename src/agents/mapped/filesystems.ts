@@ -70,7 +70,6 @@ const CLUSTER_ATTRIBUTES: readonly MappedAttribute[] = [
 
 export const FS: MappedType = {
   type: 'fs',
-  primary: 'name',
   agent: AGENT,
   attributes: [
     NAME,
@@ -96,7 +95,6 @@ export const FS: MappedType = {
 
 export const CLUSTERFS: MappedType = {
   type: 'clusterfs',
-  primary: 'name',
   agent: AGENT,
   attributes: CLUSTER_ATTRIBUTES,
   review: reviewClusterType,
@@ -107,7 +105,6 @@ export const GFS2: MappedType = { ...CLUSTERFS, type: 'gfs2' };
 
 export const BTRFS: MappedType = {
   type: 'btrfs',
-  primary: 'name',
   agent: AGENT,
   fixed: { fstype: 'btrfs' },
   attributes: [
@@ -134,7 +131,6 @@ export const BTRFS: MappedType = {
 
 export const BIND_MOUNT: MappedType = {
   type: 'bind-mount',
-  primary: 'name',
   agent: AGENT,
   fixed: { fstype: 'none', options: 'bind' },
   attributes: [
@@ -150,7 +146,6 @@ const NETWORK_TYPES = ['nfs', 'nfs4', 'cifs'];
 
 export const NETFS: MappedType = {
   type: 'netfs',
-  primary: 'name',
   agent: AGENT,
   attributes: [
     NAME,

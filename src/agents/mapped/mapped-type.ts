@@ -7,8 +7,8 @@ import type { Attributes } from '../attributes.ts';
 
 export interface MappedType {
   readonly type: string;
-  /** The attribute that names a resource. */
-  readonly primary: string;
+  /** The attribute that names a resource. The default is `name`. */
+  readonly primary?: string;
   /** The OCF agent, as the `ocf` type takes it: `heartbeat:Filesystem`. */
   readonly agent: string;
   readonly attributes: readonly MappedAttribute[];

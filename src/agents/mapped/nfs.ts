@@ -15,7 +15,6 @@ const CLIENT_PATH: MappedAttribute = { ...EXPORT_PATH, to: 'directory', inherit:
 
 export const NFSCLIENT: MappedType = {
   type: 'nfsclient',
-  primary: 'name',
   agent: 'heartbeat:exportfs',
   // Current clients do not need the rmtab backup, which would be written to the exported file system.
   fixed: { rmtab_backup: 'none' },
@@ -40,7 +39,6 @@ export const NFSCLIENT: MappedType = {
 
 export const NFSSERVER: MappedType = {
   type: 'nfsserver',
-  primary: 'name',
   agent: 'heartbeat:nfsserver',
   attributes: [
     attribute('name', { required: true }),

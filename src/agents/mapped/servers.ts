@@ -16,7 +16,6 @@ import { given, type MappedType } from './mapped-type.ts';
 
 export const APACHE: MappedType = {
   type: 'apache',
-  primary: 'name',
   agent: 'heartbeat:apache',
   attributes: [
     NAME,
@@ -46,7 +45,6 @@ export const APACHE: MappedType = {
 
 export const NAMED: MappedType = {
   type: 'named',
-  primary: 'name',
   agent: 'heartbeat:named',
   attributes: [
     NAME,
@@ -71,7 +69,6 @@ export const NAMED: MappedType = {
 
 export const OPENLDAP: MappedType = {
   type: 'openldap',
-  primary: 'name',
   agent: 'heartbeat:slapd',
   attributes: [
     NAME,
@@ -87,7 +84,6 @@ export const OPENLDAP: MappedType = {
 
 const TOMCAT_LATEST: MappedType = {
   type: 'tomcat-6',
-  primary: 'name',
   agent: 'heartbeat:tomcat',
   attributes: [
     NAME,

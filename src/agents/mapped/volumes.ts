@@ -11,7 +11,6 @@ const PARTIAL = flag('partial_activation', 'partial_activation', 'no');
 
 export const LVM: MappedType = {
   type: 'lvm',
-  primary: 'name',
   agent: 'heartbeat:LVM-activate',
   attributes: [
     attribute('name', { required: true }),
@@ -30,7 +29,6 @@ export const LVM: MappedType = {
 
 export const CLVM: MappedType = {
   type: 'clvm',
-  primary: 'name',
   agent: LVM.agent,
   fixed: { vg_access_mode: 'lvmlockd' },
   attributes: [

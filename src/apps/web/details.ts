@@ -8,6 +8,7 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { activeConfig } from '#src/apps/cli/shared/active-config.ts';
 import { sameJson } from '#src/base/json.ts';
 import type { Clock, Millis } from '#src/base/ports.ts';
+import { forEachLimited } from '#src/base/queue.ts';
 import { mapTexts, oneLine } from '#src/base/safe-text.ts';
 import { memoryText } from '#src/conditions/format.ts';
 import { guestsOf } from '#src/config/guests.ts';
@@ -105,15 +106,11 @@ export function createDetailSource(client: ControlClient, clock: Clock, changed:
 
   async function queryDisks(): Promise<GuestDisksView> {
     const all = guestsOf(current.config ?? { services: [] }).values();
-    const queue = new Set([...all].map(({ service }) => service)).values();
     const services: GuestDisksView['services'][number][] = [];
-    const work = async (): Promise<void> => {
-      for (const id of queue) {
-        const { disks: found, problem } = await guest(id);
-        services.push({ id, disks: found.filter(({ source }) => source !== ''), problem });
-      }
-    };
-    await Promise.all(Array.from({ length: CONCURRENCY }, work));
+    await forEachLimited(new Set(all.map(({ service }) => service)), CONCURRENCY, async (id) => {
+      const { disks: found, problem } = await guest(id);
+      services.push({ id, disks: found.filter(({ source }) => source !== ''), problem });
+    });
     return { services: services.sort((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true })) };
   }
 
