@@ -27,13 +27,13 @@ export class SimBmcTimer {
   }
 
   powerLost(): void {
-    this.setTimeout(undefined);
+    this.configure(undefined);
   }
 
   port(life: Life): LocalBmc {
     return {
       readTimer: () => this.command(life, () => this.#read()),
-      setTimer: (_, timeout) => this.command(life, () => this.setTimeout(timeout)),
+      setTimer: (_, timeout) => this.command(life, () => this.configure(timeout)),
       startTimer: () => this.command(life, () => this.#start()),
     };
   }
@@ -42,7 +42,7 @@ export class SimBmcTimer {
     return life.over ? new Promise(() => {}) : Promise.try(execute);
   }
 
-  protected setTimeout(timeout: Millis | undefined): void {
+  protected configure(timeout: Millis | undefined): void {
     this.#timeout = timeout;
     this.fedAt = undefined;
   }

@@ -82,7 +82,7 @@ function setup(world: DrbdWorld, node: number, run: Run): void {
 function down(world: DrbdWorld, node: number, run: Run): void {
   const device = world.devices.find(({ name }) => name === run.command.args[1]);
   const isUp = device !== undefined && sideOf(device, node).up;
-  const isHeld = isUp && world.writer(device, node) !== undefined;
+  const isHeld = isUp && world.isUsed(device, node);
   if (isUp && !isHeld) world.down(device, node);
   run.exit(isHeld ? REFUSED : 0, '', isHeld ? HELD.message : '');
   world.changed();
@@ -136,7 +136,7 @@ export async function drbdadm(
       }
       return promote(world, node, device);
     case 'secondary':
-      if (world.writer(device, node) !== undefined) return HELD;
+      if (world.isUsed(device, node)) return HELD;
       mine.role = 'Secondary';
       return undefined;
     case 'outdate':

@@ -89,6 +89,11 @@ export class DrbdWorld {
     return services.find((service) => this.parts.isActive(service, node));
   }
 
+  /** Whether a guest that executes on the node uses the device. */
+  isUsed(device: Device, node: number): boolean {
+    return this.writer(device, node) !== undefined;
+  }
+
   /** The files in /proc and /sys. */
   kernelFiles(_node: number): ReadonlyMap<string, string> {
     return new Map<string, string>()

@@ -217,7 +217,7 @@ export class SimHost {
     const leaving = this.#daemon;
     const refusal = await leaving?.leave();
     if (leaving === undefined || this.#daemon !== leaving) return;
-    if (refusal !== undefined) leaving.notRebooted(refusal);
+    if (refusal !== undefined) await leaving.notRebooted(refusal);
     else await this.restartSystem(leaving, byWatchdog);
   }
 

@@ -32,7 +32,7 @@ export class TestBmcTimer extends SimBmcTimer {
   /** Stops the timer until it is set again. Returns true if it was running. */
   loseTimer(): boolean {
     const wasRunning = this.timer() !== undefined;
-    super.setTimeout(undefined);
+    super.configure(undefined);
     return this.#watchdog.loseTimer() || wasRunning;
   }
 
@@ -49,9 +49,9 @@ export class TestBmcTimer extends SimBmcTimer {
   }
 
   /** The BMC has one timer, so this also disarms a watchdog that runs there. */
-  protected override setTimeout(timeout: Millis | undefined): void {
+  protected override configure(timeout: Millis | undefined): void {
     this.#watchdog.loseTimer();
-    super.setTimeout(timeout);
+    super.configure(timeout);
   }
 
   protected override command<T>(life: Life, execute: () => T): Promise<T> {

@@ -119,11 +119,6 @@ export class TestDrbd extends DrbdWorld {
     return true;
   }
 
-  /** Whether a guest that executes on the node uses the device. */
-  isUsed(device: Device, node: number): boolean {
-    return this.writer(device, node) !== undefined;
-  }
-
   /** Whether a disk of the service hangs on the node. */
   isHung(service: string, node: number): boolean {
     return this.disksOf(service, node).some((device) => this.#hangs(device, node));

@@ -91,7 +91,7 @@ export function createUptime(
     const { drbd, hosts } = world();
     for (const device of drbd.devices) {
       const { written } = device;
-      if (!hosts.some(({ id }) => drbd.writer(device, id) !== undefined)) progress.delete(device);
+      if (!hosts.some(({ id }) => drbd.isUsed(device, id))) progress.delete(device);
       else progress.set(device, { written, isStalled: progress.get(device)?.written === written });
     }
     for (const service of watched) update(service);

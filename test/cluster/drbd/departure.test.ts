@@ -92,7 +92,7 @@ describe('a guest that was disabled when the peer left', () => {
   ])('if %s could not be taken down before the link failed, runs on %j', async (held, where) => {
     const world = await cluster();
     await apply(world, DISABLE);
-    const { isUsed } = world.drbd;
+    const isUsed = world.drbd.isUsed.bind(world.drbd);
     world.drbd.isUsed = (device, node) => (node === 2 ? device.name === held : isUsed(device, node));
     await apply(world, { kind: 'leave', node: 2 });
     expect(upOn(world, 2)).toEqual([held]);
