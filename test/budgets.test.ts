@@ -19,7 +19,7 @@ const BUDGETS = [
   {
     what: 'the lines of the longest function',
     size: () => Math.max(...sources.flatMap(functionLengths)),
-    most: 460,
+    most: 400,
     slack: 20,
   },
 ];

@@ -102,7 +102,7 @@ export const MIGRATIONS: readonly Sabotage[] = [
     name: 'arrives-running',
     what: 'A migrated guest starts running on the target before its source is proven gone.',
     rules: ['S1'],
-    patches: [{ file: 'sim/guest-agent.ts', find: "'migrate-paused'", replace: "'migrate'" }],
+    patches: [{ file: 'sim/guest-agent.ts', find: "'migrate-paused',", replace: "'migrate'," }],
     seeds: 20,
     scenario: 'source-resumes-after-a-lost-reply',
   },
