@@ -70,7 +70,7 @@ test('a bridge on one host is enough to exclude a network', () => {
 });
 
 test('invalid details of a tunnel hide no other interface', () => {
-  const address = (local) => `"flags":["UP"],"addr_info":[{"local":"${local}","prefixlen":24}]`;
+  const address = (local: string) => `"flags":["UP"],"addr_info":[{"local":"${local}","prefixlen":24}]`;
   const tunnel = `{"ifindex":1,"ifname":"vx0","linkinfo":{"info_data":{"id":1 fan-map }},${address('10.0.1.1')}}`;
   const bridge = `{"ifindex":2,"ifname":"br0","linkinfo":{"info_kind":"bridge"},${address('10.0.2.1')}}`;
   expect([...parseLinkUses(`[${tunnel},${bridge}]\n`)]).toEqual([['10.0.2.1', { bridge: 'br0' }]]);
