@@ -15,6 +15,7 @@ import {
   startPicket,
   systemdMissing,
 } from '#test/lab/systemd-hosts.ts';
+import { type BackupAfter, measureBackups } from '../patch-day/backup.ts';
 import { memoryMiB, processTree } from './usage.ts';
 
 export const GUESTS = ['small', 'large'] as const;
@@ -41,6 +42,8 @@ export interface BackupHosts extends AsyncDisposable {
   round(guest: string, run: number): Promise<Round>;
   /** This changes the large guest's disk, so no `round` may follow. */
   increment(run: number): Promise<Increment>;
+  /** This formats the large guest's disk and crashes a host, so it must be last. */
+  patchDay(): Promise<readonly BackupAfter[]>;
 }
 
 const SLOW = { timeout: 3_600_000 };
@@ -81,6 +84,7 @@ export async function createBackupHosts(smallMiB: number, runs: number): Promise
   return {
     round: (guest, run) => round(hosts, guest, sizeOf(guest), run),
     increment: (run) => increment(hosts, sizeOf('large'), run),
+    patchDay: () => patchDay(hosts),
     [Symbol.asyncDispose]: () => hosts.lab.destroy(),
   };
 }
@@ -92,12 +96,14 @@ async function startGuests(hosts: SystemdHosts): Promise<void> {
   for (const node of lab.nodes)
     await shell(node, 'ln -s /run/luns /dev/luns; mkdir -p /var/lib/libvirt/images');
   for (const guest of GUESTS) await shell('n1', `virsh define ${lab.shared}/${guest}.xml`);
-  const vms = GUESTS.map((guest) => `<vm name="${guest}" domain="first" migrate_transport="tcp"/>`);
+  const vms = GUESTS.map(
+    (guest) => `<vm name="${guest}" domain="first" migrate_transport="tcp" shutdown_timeout="1s"/>`,
+  );
   await startPicket(hosts, {
     name: 'bench',
     timing: { deadtime: LONG_DEADTIME },
     fence: { agent: 'fence_ipmi' },
-    rm: `<rm><failoverdomains>${failoverDomain('first', lab.nodes)}</failoverdomains>${vms.join('')}</rm>`,
+    rm: `<rm auto_failback="off"><failoverdomains>${failoverDomain('first', lab.nodes)}</failoverdomains>${vms.join('')}</rm>`,
   });
   await hosts.statusWhen('n1', 'the guests on n1', ({ services }) =>
     services.every(({ owner, state }) => owner === 'n1' && state === 'started'),
@@ -183,6 +189,21 @@ async function increment(hosts: SystemdHosts, size: number, run: number): Promis
     speedup: full.ms / second.ms,
     readPercent: (100 * second.bytes) / size,
   };
+}
+
+function patchDay(hosts: SystemdHosts): Promise<readonly BackupAfter[]> {
+  const endingOn = (node: string, cause: () => Promise<unknown>) => async () => {
+    await cause();
+    await hosts.statusWhen(node, `the large guest on ${node}`, ({ services }) =>
+      services.some(({ id, owner, state }) => id === 'vm:large' && owner === node && state === 'started'),
+    );
+    return node;
+  };
+  return measureBackups(hosts, 'large', `${hosts.lab.shared}/large.raw`, {
+    restart: endingOn('n1', () => hosts.shell('n1', 'picket restart --force vm:large', SLOW)),
+    migration: endingOn('n2', () => hosts.shell('n1', 'picket migrate vm:large n2', SLOW)),
+    failover: endingOn('n1', () => hosts.lab.kill('n2')),
+  });
 }
 
 /** Returns 0 if the command is not running, or if one of its processes exits during the sample. */

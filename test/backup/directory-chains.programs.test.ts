@@ -6,20 +6,23 @@ import { basename } from 'node:path';
 import { expect, test } from 'vitest';
 import { DEFINITION_FILE } from '#src/admin/backup/manifest.ts';
 import { openBackup, openStore } from '#src/admin/backup/open.ts';
-import type { Basis } from '#src/admin/backup/store.ts';
+import type { Amounts, Basis } from '#src/admin/backup/store.ts';
 import { MIB } from '#src/admin/storage/values.ts';
+import { createDice } from '#src/sim/random.ts';
 import { must } from '#test/lab/run.ts';
 import { backUp, DEFINITION, DESCRIPTION, expire, OWN, scratchDirectory, writeDisk } from './fixtures.ts';
 
 const ORIGIN = { ...DESCRIPTION, ...OWN };
+const CLUSTER = 1 << 16;
 const SIZE = 16 * MIB + 512;
 
-async function setUp(virtualSize = SIZE) {
+async function setUp(virtualSize = SIZE, hasBitmap = true) {
   const [home, directory] = [scratchDirectory(), scratchDirectory()];
   const store = openStore(directory);
   const shell = (script: string): Promise<string> => must(['sh', '-ec', script], { cwd: home });
   await shell(`qemu-img create -f qcow2 disk ${virtualSize}; qemu-img bitmap --add disk changes`);
   let day = 10;
+  const amounts: Amounts[] = [];
   const nextTime = (): string => `2026-01-${day++}T02:00:00.000Z`;
 
   async function begin(count = 100, origin = ORIGIN) {
@@ -37,7 +40,13 @@ async function setUp(virtualSize = SIZE) {
     await shell(
       `rm -f pid; qemu-img bitmap --clear disk changes; qemu-io -d unmap ${commands.map((one) => `-c '${one}'`).join(' ')} disk`,
     );
-    const disk = { target: 'vda', virtualSize, socket: `${home}/socket`, exportName: '', bitmap: 'changes' };
+    const disk = {
+      target: 'vda',
+      virtualSize,
+      socket: `${home}/socket`,
+      exportName: '',
+      ...(hasBitmap && { bitmap: 'changes' }),
+    };
     const server = spawn('qemu-nbd', ['-rt', '-B', 'changes', '-k', disk.socket, '--pid-file=pid', 'disk'], {
       cwd: home,
     });
@@ -47,7 +56,8 @@ async function setUp(virtualSize = SIZE) {
       await using begun = await begin();
       const { writer, increments, basis } = begun;
       await writer.addFile('definition', DEFINITION_FILE, DEFINITION);
-      await (basis.parent ? increments.addChanges(disk, basis.parent) : writer.addDisk(disk));
+      if (basis.parent) amounts.push(await increments.addChanges(disk, basis.parent));
+      else await writer.addDisk(disk);
       await beforeCommit();
       const time = nextTime();
       return (await writer.commit({ ...ORIGIN, time, tracking: { id: time, sequence: basis.sequence } }))
@@ -63,6 +73,7 @@ async function setUp(virtualSize = SIZE) {
     store,
     shell,
     save,
+    amounts,
     chain: async () => [await save(), await save(), await save()] as const,
     independent: async () => (await backUp(store, [], { ...OWN, time: nextTime() })).source,
     async basis(count?: number, origin?: typeof ORIGIN): Promise<Basis> {
@@ -79,10 +90,15 @@ async function setUp(virtualSize = SIZE) {
   };
 }
 
-test.each([SIZE, 2 ** 42])(
-  'an overlay of %d bytes hides zeroed ranges, and can be moved with its parent',
-  async (size) => {
-    const { directory, store, shell, save, restore } = await setUp(size);
+test.each([
+  [SIZE, true],
+  [2 ** 42, true],
+  [SIZE, false],
+  [2 ** 40, false],
+])(
+  'an overlay of %d bytes hides zeroed ranges, and can be moved with its parent (bitmap: %s)',
+  async (size, hasBitmap) => {
+    const { directory, store, shell, save, restore } = await setUp(size, hasBitmap);
     const full = await save(['write -P 1 0 4M']);
     const changes = [
       'discard 1M 1M',
@@ -101,6 +117,27 @@ test.each([SIZE, 2 ** 42])(
     await restore(`${directory}/moved`);
   },
 );
+
+test('a comparison stores exactly the clusters that differ from the whole chain', async () => {
+  const { save, amounts, restore } = await setUp(2 ** 30, false);
+  const dice = createDice(1);
+  // The clusters lie around the end of the first L2 table. With few patterns, many writes change nothing.
+  const model = Array.from({ length: 48 }, () => 0);
+  for (let round = 0; round < 8; round++) {
+    const before = [...model];
+    const commands = Array.from({ length: 30 }, () => {
+      const [index, byte] = [dice.below(model.length), dice.below(3)];
+      model[index] = byte;
+      const kind = byte === 0 ? dice.pick(['discard', 'write -z', 'write -P 0']) : `write -P ${byte}`;
+      return `${kind} ${510 * MIB + index * CLUSTER} ${CLUSTER}`;
+    });
+    await restore(await save(commands));
+    if (round === 0) continue;
+    const changed = model.filter((byte, index) => byte !== before[index]);
+    expect(amounts.at(-1)?.bytesChanged).toBe(changed.length * CLUSTER);
+    expect(amounts.at(-1)?.bytesRead).toBeLessThanOrEqual(model.length * CLUSTER);
+  }
+});
 
 test.each([
   ['rm -r $1', 'is missing or was replaced'],

@@ -20,20 +20,38 @@ const EXPORT: Export = {
 };
 const CONTINUED = { tracking: { state: 'continued' } } as const;
 
+const STARTED = { tracking: { state: 'started', reason: 'restarted' } } as const;
+const SIZE = disks.reduce((sum, { virtualSize }) => sum + virtualSize, 0);
+const plan = (chainBytes = SIZE) =>
+  planIncrement({ sequence: 1, parent: { source: '', manifest }, chainBytes });
+
+test.each<[Partial<Export>, string]>([
+  [{ ...CONTINUED, uuid: 'other' }, 'another UUID'],
+  [{ ...STARTED, disks: [] }, 'added, removed or resized'],
+  [{ consistency: 'stopped', disks: disks.map((one) => ({ ...one, virtualSize: 512 })) }, 'resized'],
+  [{ ...CONTINUED, time: manifest.time }, 'future'],
+])('an export with %j gets a full backup', (changes, reason) => {
+  expect(plan().decide({ ...EXPORT, ...changes })).toEqual({
+    tracking: expect.anything(),
+    fullReason: expect.stringContaining(reason),
+  });
+});
+
 test.each<[Partial<Export>, string, boolean]>([
+  [STARTED, 'restarted', true],
   [{ consistency: 'stopped' }, 'stopped', false],
   [{ tracking: { state: 'off', reason: 'refused' } }, 'refused', false],
-  [{ ...CONTINUED, uuid: 'other' }, 'other disks', true],
-  [{ ...CONTINUED, disks: [] }, 'other disks', true],
-  [{ ...CONTINUED, time: manifest.time }, 'future', true],
-])('an export with %j gets a full backup', (changes, reason, mayBeParent) => {
-  const { decide } = planIncrement({ sequence: 1, parent: { source: '', manifest } });
-  const { parent, fullReason, tracking } = decide({ ...EXPORT, ...changes });
-  expect([parent, fullReason, tracking !== undefined]).toEqual([
-    undefined,
-    expect.stringContaining(reason),
-    mayBeParent,
-  ]);
+])('an export with %j is compared with the parent', (changes, reason, hasBitmaps) => {
+  const { request, decide } = plan();
+  const { parent, comparisonReason, tracking } = decide({ ...EXPORT, ...changes });
+  expect([parent?.manifest, comparisonReason]).toEqual([manifest, expect.stringContaining(reason)]);
+  expect(tracking?.id === request?.id).toBe(hasBitmaps);
+});
+
+test('a chain of more than twice the size of the disks continues only with bitmaps', () => {
+  const { decide } = plan(2 * SIZE + 1);
+  expect(decide({ ...EXPORT, ...STARTED }).fullReason).toContain('too large');
+  expect(decide({ ...EXPORT, ...CONTINUED }).parent).toBeDefined();
 });
 
 test.each([

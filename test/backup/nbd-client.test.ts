@@ -18,7 +18,7 @@ const REPLIES = [
   '668e33ef 0001 0005 0000000000000001 0000000c 00000002 00000004 00000001',
   `${HOLE} 668e33ef 0001 0001 0000000000000002 0000000a 0000000000000000 abcd`,
 ];
-const RESULT = { extents: [{ length: 4, isDirty: true }], data: 'abcd0000' };
+const RESULT = { extents: [{ length: 4, mustRead: true }], data: 'abcd0000' };
 
 async function converse(replies: readonly string[], piece = 100): Promise<unknown> {
   const rest = replies.map((reply) => Buffer.from(reply.replaceAll(' ', ''), 'hex'));

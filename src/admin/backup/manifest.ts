@@ -58,7 +58,7 @@ const schema = object({
   format: v.picklist([FORMAT, INCREMENTAL_FORMAT], `must be ${FORMAT} or ${INCREMENTAL_FORMAT}`),
   /** The original name of the parent's directory, and its `tracking.id`. */
   parent: v.exactOptional(object({ name: fileName, id: label })),
-  /** Present if QEMU has recorded the changes since this backup, so that it can be a parent. `sequence` counts such backups. */
+  /** Present if this backup can be a parent. `id` also names QEMU's bitmaps, if any, and `sequence` counts such backups. */
   tracking: v.exactOptional(object({ id: label, sequence: bytes(0, Number.MAX_SAFE_INTEGER) })),
   cluster: label,
   /** Absent if the command or the coordinator had version 0.2.0. */

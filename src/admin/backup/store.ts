@@ -2,6 +2,7 @@
  * The interfaces of the places that hold backups. A store is accessed from the node that runs the command, and all paths
  * and sockets are on that node. Failures are thrown as HostError, with the location, the cause and a remedy.
  */
+import { HostError } from '#src/base/ports.ts';
 import type { Description, FileRole, Manifest, StoredDisk, StoredFile } from './manifest.ts';
 
 export interface Transfer {
@@ -72,15 +73,31 @@ export interface BackupSummary {
 
 /** The sequence number of the next backup, and either its possible parent or the reason for a full backup. */
 export type Basis = { readonly sequence: number } & (
-  | { readonly parent: BackupSummary }
+  | { readonly parent: BackupSummary; readonly chainBytes: number }
   | { readonly parent?: undefined; readonly reason: string }
 );
+
+export interface Amounts {
+  /** The bytes that were read from the guest's disk. */
+  readonly bytesRead: number;
+  readonly bytesChanged: number;
+}
+
+/** The chain is damaged or cannot be read, so only a full backup is possible. */
+export class UnusableParent extends HostError {
+  constructor(message: string) {
+    super('EINVAL', message);
+  }
+}
 
 interface IncrementWriter {
   /** `count` is the largest number of incremental backups after a full one. */
   findBasis(origin: Pick<Description, 'cluster' | 'clusterId'>, count: number): Promise<Basis>;
-  /** Replaces `addDisk` for all disks of the backup. Returns the number of bytes that were read. */
-  addChanges(disk: Required<NbdDisk>, parent: BackupSummary, transfer?: Transfer): Promise<number>;
+  /**
+   * Replaces `addDisk` for all disks of the backup. A disk without a bitmap is compared with the parent. If that rejects
+   * with UnusableParent, all disks have been removed from the backup, and can be added with `addDisk`.
+   */
+  addChanges(disk: NbdDisk, parent: BackupSummary, transfer?: Transfer): Promise<Amounts>;
 }
 
 /** Only one call may be in progress at a time. */

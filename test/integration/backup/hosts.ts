@@ -99,6 +99,13 @@ export async function startedOn(node: string): Promise<void> {
   await ticks();
 }
 
+export async function hasRejoined(node: string): Promise<void> {
+  await hosts.booted(node);
+  await hosts.statusWhen(node, `${node} as a member`, ({ nodes }) =>
+    nodes.every(({ standing }) => standing === 'member'),
+  );
+}
+
 export async function guestConsole(): Promise<readonly ConsoleLine[]> {
   return readConsole(await readFile(`${hosts.lab.shared}/console`, 'utf8'));
 }

@@ -14,8 +14,18 @@ import { writeDisk } from '#test/backup/fixtures.ts';
 import { assembleGuest, guestDisk } from '#test/lab/guest/guest.ts';
 import { addDisk } from '#test/lab/libvirt.ts';
 import { must } from '#test/lab/run.ts';
-import { ifThorough } from '#test/runner/full-length.ts';
-import { backUp, expectReleased, lab, missing, shell, startedOn, target, useHosts } from './hosts.ts';
+import { ifThorough, thorough } from '#test/runner/full-length.ts';
+import {
+  backUp,
+  expectReleased,
+  hasRejoined,
+  lab,
+  missing,
+  shell,
+  startedOn,
+  target,
+  useHosts,
+} from './hosts.ts';
 
 const CLUSTER = 1 << 16;
 const SEED = Number(process.env['PICKET_SEED'] ?? 1);
@@ -39,6 +49,9 @@ let dice = createDice(SEED);
 let [owner, peer] = ['n1', 'n2'];
 let newest = '';
 let periodic = 0;
+
+/** Why the next backup cannot use the bitmaps. */
+type Reason = { readonly compared: RegExp } | { readonly full: RegExp };
 
 useHosts({
   attributes: 'shutdown_timeout="1s"',
@@ -107,8 +120,8 @@ const qmp = (execute: string): Promise<string> =>
 const bitmaps = async (): Promise<readonly string[]> =>
   (await qmp('query-named-block-nodes')).match(/"name":"picket-[^"]*/g) ?? [];
 
-/** Makes a backup with writes at each step, which must be incremental unless a reason is given. */
-async function save(reason?: RegExp): Promise<void> {
+/** Makes a backup with writes at each step, which must use the bitmaps unless a reason is given. */
+async function save(reason?: Reason, retention = '--keep 3'): Promise<void> {
   await shell(owner, writes());
   const early = writes();
   const checksums = modelChecksums();
@@ -117,13 +130,19 @@ async function save(reason?: RegExp): Promise<void> {
   const copy = `qemu-img convert -f raw "nbd+unix:///vda?socket=${socket}" ${reference}`;
   const result = await backUpWith(
     [early, writes(true), `${writes(true)}; ${copy}`],
-    '--incremental 100 --keep 3',
+    `--incremental 100 ${retention}`,
   );
   // The guest's turn comes once in a full run. It is repeated if that backup is deleted.
   if (result.fullReason?.includes('periodic')) expect(++periodic).toBeLessThanOrEqual(2);
-  else
-    expect(result).toMatchObject(reason ? { fullReason: expect.stringMatching(reason) } : { parent: newest });
-  if (result.parent !== undefined) expect(result.bytesRead).toBeLessThan(12 * MIB);
+  else if (reason && 'full' in reason) expect(result.fullReason).toMatch(reason.full);
+  // A long run fills the chain with more than twice the size of the small disks.
+  else if (thorough && reason && result.fullReason?.includes('too large'))
+    expect(result.fullReason).toMatch(reason.compared);
+  else {
+    expect(result).toMatchObject({ parent: newest });
+    expect(result.comparisonReason).toEqual(reason && expect.stringMatching(reason.compared));
+    expect(reason ? result.bytesChanged : result.bytesRead).toBeLessThan(12 * MIB);
+  }
   newest = result.source ?? '';
   expected.set(newest, { vda: await checksum(reference), ...checksums });
   expect(await bitmaps()).toHaveLength(3);
@@ -146,25 +165,24 @@ async function expectRestorable(): Promise<void> {
   }
 }
 
-async function moved(): Promise<RegExp> {
+async function moved(): Promise<Reason> {
   [owner, peer] = [peer, owner];
   await startedOn(owner);
-  return /migration/;
+  return { compared: /migration/ };
 }
 
-async function migrate(): Promise<RegExp> {
+async function migrate(): Promise<Reason> {
   await shell(owner, `picket migrate vm:db ${peer}`);
   return moved();
 }
 
 /** Runs a backup that `script` interrupts at a step. */
-async function interrupt(step: number, script: string): Promise<RegExp> {
+async function interrupt(step: number, script: string): Promise<Reason> {
   const scripts = [...Array.from({ length: step }, (_, index) => writes(index > 0)), script];
   expect((await backUpWith(scripts, '--incremental 100')).ok).not.toBe(true);
-  return /interrupted/;
+  return { compared: /interrupted/ };
 }
 
-/** Each event returns the reason for which the next backup must be a full one. */
 const EVENTS = {
   migrate,
   async migrateAndBack() {
@@ -185,18 +203,49 @@ const EVENTS = {
   async restart() {
     await shell(owner, `picket disable --force vm:db; picket enable vm:db ${owner}`);
     await startedOn(owner);
-    return /restarted/;
+    return { compared: /restarted/ };
+  },
+  async failOver() {
+    await lab().kill(owner);
+    await moved();
+    await hasRejoined(peer);
+    return { compared: /restarted/ };
+  },
+  async backUpStopped() {
+    await shell(owner, `${writes()}; picket disable --force vm:db`);
+    const result = await backUpWith([], '--incremental 100');
+    expect(result.comparisonReason ?? result.fullReason).toMatch(/stopped|periodic/);
+    newest = result.source ?? '';
+    expected.set(newest, { vda: await checksum(`${lab().shared}/db.raw`), ...modelChecksums() });
+    await shell(owner, `picket enable vm:db ${owner}`);
+    await startedOn(owner);
+    return { compared: /restarted/ };
+  },
+  async decay() {
+    const image = `${newest}/vdc.qcow2`;
+    const good = `${lab().shared}/good.qcow2`;
+    await must([
+      'sh',
+      '-ec',
+      `cp -p ${image} ${good}; printf x | dd of=${image} bs=1 seek=60000 conv=notrunc; touch -r ${good} ${image}`,
+    ]);
+    const damaged = newest;
+    await migrate();
+    await save({ full: /does not match its checksum|too large/ }, '');
+    await must(['sh', '-ec', `cp -p ${good} ${image}; rm -f ${damaged}/damaged`]);
+    return undefined;
   },
   async resize() {
     model.vdc = Buffer.concat([model.vdc, Buffer.alloc(MIB)]);
     await shell(owner, `virsh blockresize db vdc ${model.vdc.length}B`);
-    return /resized/;
+    return { full: /resized/ };
   },
   async deleteNewest() {
     await rm(newest, { recursive: true });
     expected.delete(newest);
     pinned.delete(newest);
-    return /missing/;
+    newest = [...expected.keys()].at(-1) ?? '';
+    return { compared: /missing/ };
   },
   restartLibvirt: async () => void (await shell(owner, 'systemctl restart libvirtd')),
   async pin() {
@@ -212,9 +261,9 @@ const EVENTS = {
     await rm(source, { recursive: true });
     return undefined;
   },
-} satisfies Record<string, () => Promise<RegExp | undefined>>;
+} satisfies Record<string, () => Promise<Reason | undefined>>;
 
-async function runEvents(events: readonly (() => Promise<RegExp | undefined>)[]): Promise<void> {
+async function runEvents(events: readonly (() => Promise<Reason | undefined>)[]): Promise<void> {
   for (const event of events) {
     const reason = await event();
     if (reason !== undefined) await save(reason);
@@ -223,13 +272,16 @@ async function runEvents(events: readonly (() => Promise<RegExp | undefined>)[])
   }
 }
 
-always('every remaining backup is exact after a kill, a migration and the retention', async () => {
-  await save(/no backup/);
-  const first = newest;
-  await runEvents([async () => undefined, EVENTS.killHelper, migrate]);
-  expect(existsSync(first)).toBe(false);
-  expect(periodic).toBe(0);
-});
+always(
+  'every remaining backup is exact after a kill, a migration, a restart, damage and the retention',
+  async () => {
+    await save({ full: /no backup/ });
+    const first = newest;
+    await runEvents([EVENTS.killHelper, migrate, EVENTS.backUpStopped, EVENTS.decay, async () => undefined]);
+    expect(existsSync(first)).toBe(false);
+    expect(periodic).toBe(0);
+  },
+);
 
 for (const seed of [SEED + 1, SEED + 2])
   labTest(`so it is after all events in the order of seed ${seed}`, { timeout: 900_000 }, async () => {
@@ -238,12 +290,12 @@ for (const seed of [SEED + 1, SEED + 2])
     await runEvents(ranked.sort((a, b) => a.rank - b.rank).map(({ event }) => event));
   });
 
-labTest('a failed migration, a snapshot and a block copy end the chain', async () => {
+labTest('a failed migration, a snapshot and a block copy cause a comparison', async () => {
   const hook = await lab().inside(peer, '/etc/libvirt/hooks/qemu.d/refuse');
   await writeFile(hook, '#!/bin/sh\ncat >/dev/null; test "$2" != migrate\n', { mode: 0o755 });
   await expect(migrate()).rejects.toThrow();
   await startedOn(owner);
-  await save(/migration/);
+  await save({ compared: /migration/ });
   const others = '--diskspec vda,snapshot=no --diskspec vdc,snapshot=no';
   const snapshot = (name: string): string =>
     `virsh snapshot-create-as db --disk-only --no-metadata ${others} --diskspec vdb,file=${lab().shared}/${name}`;
@@ -255,7 +307,7 @@ labTest('a failed migration, a snapshot and a block copy end the chain', async (
   const copy = `virsh blockcopy db vdb ${lab().shared}/copy --transient-job --pivot`;
   await runEvents(
     [snapshot('overlay'), commit, copy].map(
-      (command) => () => shell(owner, command).then(() => /another image/),
+      (command) => () => shell(owner, command).then(() => ({ compared: /another image/ })),
     ),
   );
 });

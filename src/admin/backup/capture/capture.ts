@@ -25,7 +25,14 @@ import {
   type TrackingRequest,
 } from '../source/protocol.ts';
 import { UNKNOWN_MS, WATCH_MS } from '../source/storage-watch.ts';
-import type { BackupStore, BackupSummary, BackupWriter, Basis } from '../store.ts';
+import {
+  type Amounts,
+  type BackupStore,
+  type BackupSummary,
+  type BackupWriter,
+  type Basis,
+  UnusableParent,
+} from '../store.ts';
 import type { Connection } from './connection.ts';
 import { objection, type Placement, placeBackup } from './placement.ts';
 import { savedConfig } from './saved-config.ts';
@@ -34,6 +41,7 @@ import { settingsOf } from './settings.ts';
 /** All fields are absent if no incremental backup was requested. */
 export interface Decision extends Pick<Manifest, 'tracking'> {
   readonly parent?: BackupSummary;
+  readonly comparisonReason?: string;
   readonly fullReason?: string;
 }
 
@@ -68,9 +76,16 @@ export interface Captured extends Pick<Export, 'uuid' | 'consistency' | 'disks' 
   readonly parent?: string;
   /** Why the backup is a full one, although an incremental one was allowed. */
   readonly fullReason?: string;
+  /** Why the disks were compared with the parent, instead of using QEMU's bitmaps. */
+  readonly comparisonReason?: string;
   /** For a full backup, this is the size of the disks, including any holes. */
   readonly bytesRead?: number;
+  /** Only for an incremental backup. */
+  readonly bytesChanged?: number;
 }
+
+/** What was copied. This differs from the first decision if the comparison has found the parent unusable. */
+type Copied = Decision & Partial<Amounts>;
 
 /** The time for a start, stop or failover. A migration may take longer. */
 const SETTLE_MS: Millis = 300_000;
@@ -98,46 +113,65 @@ export async function captureGuest(
     const { request, decide } = planIncrement(
       deps.incremental > 0 ? await writer.increments?.findBasis(origin, deps.incremental) : undefined,
     );
-    let bytesRead = 0;
+    let copied: Copied = {};
     async function work(exported: Export, socket: string, signal: AbortSignal): Promise<void> {
-      bytesRead = await copy(deps, writer, progress, decide(exported), exported, socket, signal);
+      for (const { role, name, base64 } of exported.files)
+        await writer.addFile(role, name, Buffer.from(base64, 'base64'));
+      const copy = (decision: Decision) =>
+        copyDisks(deps, writer, progress, decision, exported, socket, signal);
+      const decision = decide(exported);
+      copied = await copy(decision).catch((error: unknown) => {
+        if (!(error instanceof UnusableParent)) throw error;
+        return copy({ ...(decision.tracking && { tracking: decision.tracking }), fullReason: error.message });
+      });
     }
     const exported = await withExport(deps, name, false, work, request);
     const { node, uuid, time, consistency, disks, warnings } = exported;
-    const { tracking, parent, fullReason } = decide(exported);
-    const total = disks.reduce((sum, { virtualSize }) => sum + virtualSize, 0);
+    const { tracking, parent, ...details } = copied;
+    const total = sizeOf(disks);
     const onProgress = progressMeter(deps.clock, (line) => deps.report(`checksums: ${line}`), total);
     const description = { ...origin, uuid, time, consistency, service, ...(tracking && { tracking }) };
     const { source } = await writer.commit(description, { onProgress, signal: deps.interrupted });
-    const kind = {
+    return {
+      node,
+      uuid,
+      source,
+      time,
+      consistency,
+      disks,
+      warnings,
       ...(parent && { parent: parent.source }),
-      ...(fullReason !== undefined && { fullReason }),
+      ...details,
     };
-    return { node, uuid, source, time, consistency, disks, warnings, ...kind, bytesRead };
   } finally {
     await writer.discard();
   }
+}
+
+function sizeOf(disks: Export['disks']): number {
+  return disks.reduce((sum, { virtualSize }) => sum + virtualSize, 0);
 }
 
 function guestIn(config: ClusterConfig, name: string): KeptGuest {
   return guestsOf(config).get(name) ?? fail('the guest was removed from cluster.xml');
 }
 
-/** Returns the number of bytes that were read. */
-async function copy(
+async function copyDisks(
   { clock, report }: CaptureDeps,
   writer: BackupWriter,
   progress: (fraction: number) => void,
-  { parent, fullReason }: Decision,
-  { files, disks }: Export,
+  decision: Decision,
+  { disks }: Export,
   socket: string,
   signal: AbortSignal,
-): Promise<number> {
+): Promise<Copied> {
+  const { parent, comparisonReason, fullReason } = decision;
   if (fullReason !== undefined) report(`making a full backup, because ${fullReason}`);
-  for (const { role, name, base64 } of files) await writer.addFile(role, name, Buffer.from(base64, 'base64'));
-  const total = disks.reduce((sum, { virtualSize }) => sum + virtualSize, 0);
+  if (comparisonReason !== undefined)
+    report(`comparing the disks with ${parent?.source}, because ${comparisonReason}`);
+  const total = sizeOf(disks);
   let later = total;
-  let bytesRead = 0;
+  let [bytesRead, bytesChanged] = [0, 0];
   for (const { target, virtualSize } of disks) {
     later -= virtualSize;
     report(`copying ${parent ? 'the changes of ' : ''}${target} (${sizeText(virtualSize)})`);
@@ -148,14 +182,19 @@ async function copy(
     };
     const disk = { target, virtualSize, socket, exportName: target };
     if (parent && writer.increments) {
-      const changes = { ...disk, exportName: changesExport(target), bitmap: CHANGES_BITMAP };
-      bytesRead += await writer.increments.addChanges(changes, parent, { onProgress, signal });
+      const changes =
+        comparisonReason === undefined
+          ? { ...disk, exportName: changesExport(target), bitmap: CHANGES_BITMAP }
+          : disk;
+      const amounts = await writer.increments.addChanges(changes, parent, { onProgress, signal });
+      bytesRead += amounts.bytesRead;
+      bytesChanged += amounts.bytesChanged;
     } else {
       await writer.addDisk(disk, { onProgress, signal });
       bytesRead += virtualSize;
     }
   }
-  return bytesRead;
+  return { ...decision, bytesRead, ...(parent && { bytesChanged }) };
 }
 
 /** Resolves only if `work` has read one point in time. The guest is released in any case. */
@@ -285,20 +324,25 @@ function abortedBecause(cause: string): HostError {
   return new HostError('ECANCELED', `the backup was aborted because ${cause}. Run it again`);
 }
 
-/** Combines the findings of the store and of the helper. A backup is incremental only if neither has any doubt. */
+/** The store decides whether the chain can continue. The disks are compared unless the helper has no doubt about its bitmaps. */
 export function planIncrement(basis: Basis | undefined): IncrementPlan {
   if (basis === undefined) return { decide: () => ({}) };
-  const tracking = { id: Buffer.from(createRandom().bytes(16)).toString('hex'), sequence: basis.sequence };
+  const newId = (): string => Buffer.from(createRandom().bytes(16)).toString('hex');
+  const id = newId();
   return {
-    request: { id: tracking.id, since: basis.parent?.manifest.tracking?.id },
+    request: { id, since: basis.parent?.manifest.tracking?.id },
     decide(exported) {
-      const { consistency, tracking: found } = exported;
-      if (consistency === 'stopped' || found === undefined) return { fullReason: 'the guest is stopped' };
-      if (found.state === 'off') return { fullReason: found.reason };
+      const found = exported.tracking ?? { state: 'off', reason: 'the guest is stopped' };
+      // A command that has timed out can still add its bitmap, but too late. The next backup must not find that bitmap.
+      const tracking = { id: found.state === 'off' ? newId() : id, sequence: basis.sequence };
       if (basis.parent === undefined) return { tracking, fullReason: basis.reason };
-      const fullReason =
-        found.state === 'continued' ? mismatch(basis.parent.manifest, exported) : found.reason;
-      return fullReason === undefined ? { tracking, parent: basis.parent } : { tracking, fullReason };
+      const fullReason = mismatch(basis.parent.manifest, exported);
+      if (fullReason !== undefined) return { tracking, fullReason };
+      if (found.state === 'continued') return { tracking, parent: basis.parent };
+      // A comparison reads the whole chain. A full backup writes the disks once, and reads them back once.
+      return basis.chainBytes > 2 * sizeOf(exported.disks)
+        ? { tracking, fullReason: `${found.reason}, and the chain is too large for a comparison` }
+        : { tracking, parent: basis.parent, comparisonReason: found.reason };
     },
   };
 }
@@ -306,7 +350,8 @@ export function planIncrement(basis: Basis | undefined): IncrementPlan {
 function mismatch(parent: Manifest, { uuid, time, disks }: Export): string | undefined {
   const sizes = (all: Export['disks']): ReadonlyMap<string, number> =>
     new Map(all.map(({ target, virtualSize }) => [target, virtualSize]));
-  if (parent.uuid !== uuid || !isDeepStrictEqual(sizes(parent.disks), sizes(disks)))
-    return 'the previous backup has other disks';
+  if (parent.uuid !== uuid) return 'the previous backup is of a guest with another UUID';
+  if (!isDeepStrictEqual(sizes(parent.disks), sizes(disks)))
+    return 'a disk was added, removed or resized since the previous backup';
   return parent.time < time ? undefined : 'the time of the previous backup is in the future';
 }

@@ -1,5 +1,5 @@
 /** Finds the backups that an incremental backup depends on. They are always subdirectories of the same directory. */
-import { lstat, readdir, realpath } from 'node:fs/promises';
+import { type FileHandle, lstat, readdir, realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { errorMessage } from '#src/base/ports.ts';
 import { hostError } from '#src/host/host-error.ts';
@@ -11,6 +11,12 @@ import { INCOMPLETE } from './layout.ts';
 
 /** A backup, followed by its parent and so on. The last one is a full backup. */
 export type Chain = readonly BackupSummary[];
+
+export interface Layer {
+  readonly member: BackupSummary;
+  readonly image: StoredDisk;
+  readonly handle: FileHandle;
+}
 
 interface Sibling {
   readonly source: string;
@@ -67,8 +73,23 @@ async function parentOf(child: string, { name, id }: ParentReference): Promise<B
   return fail(`${expected} is missing or was replaced. Copy that directory back, or use another backup`);
 }
 
+/** Opens the images of one disk, in the order of the chain. */
+export function withLayers<T>(
+  chain: Chain,
+  disk: StoredDisk,
+  work: (layers: readonly Layer[]) => Promise<T>,
+): Promise<T> {
+  async function openBelow(layers: readonly Layer[]): Promise<T> {
+    const member = chain[layers.length];
+    if (member === undefined) return work(layers);
+    const image = diskIn(member, disk);
+    return withDisk(member, image, (handle) => openBelow([...layers, { member, image, handle }]));
+  }
+  return openBelow([]);
+}
+
 /** Returns the image of the same disk in a member of the chain. */
-export function diskIn({ source, manifest }: BackupSummary, disk: StoredDisk): StoredDisk {
+function diskIn({ source, manifest }: BackupSummary, disk: StoredDisk): StoredDisk {
   const fields = ['target', 'name', 'format', 'virtualSize'] as const;
   return (
     manifest.disks.find((other) => fields.every((field) => other[field] === disk[field])) ??

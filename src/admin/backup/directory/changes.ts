@@ -4,40 +4,54 @@ import { connect } from 'node:net';
 import { errorMessage } from '#src/base/ports.ts';
 import { fail } from '../../storage/node.ts';
 import { onAbort } from '../programs.ts';
-import type { NbdDisk, Transfer } from '../store.ts';
+import { type Amounts, type NbdDisk, type Transfer, UnusableParent } from '../store.ts';
+import type { Contents } from './contents.ts';
 import { type NbdClient, openNbd } from './nbd-client.ts';
-import { CLUSTER, type Cluster, writeOverlay } from './overlay.ts';
+import { CLUSTER, type Cluster, TABLE_SPAN, writeOverlay, ZEROS } from './overlay.ts';
 
 /** QEMU processes this many requests of a client concurrently. */
 const READS = 16;
 const LONGEST_READ = 8 * CLUSTER;
-/** The part of the disk whose bitmap is requested at a time. */
-const WINDOW = 2 ** 30;
 
 type Range = readonly [offset: number, length: number];
 
-/** Returns the number of bytes that were read. */
+/** A disk without a bitmap requires `earlier`. Every cluster that has data in either of them is then compared. */
 export async function copyChanges(
-  { target, socket, exportName, bitmap, virtualSize }: Required<NbdDisk>,
+  { target, socket, exportName, bitmap, virtualSize }: NbdDisk,
   file: FileHandle,
   backing: string,
   { signal, onProgress }: Transfer,
-): Promise<number> {
-  let bytesRead = 0;
+  earlier?: Contents,
+): Promise<Amounts> {
+  let [bytesRead, bytesChanged] = [0, 0];
+  const buffers = Buffer.allocUnsafe(READS * LONGEST_READ);
+
+  async function* changesFrom(client: NbdClient, start: number): AsyncGenerator<Cluster> {
+    const stored = await earlier?.clustersFrom(start);
+    const candidates = new Set(stored?.keys()).union(await reportedClusters(client, start));
+    for await (const { offset, data } of readAhead(client, rangesOf(candidates, virtualSize), buffers)) {
+      for (let at = 0; at < data.length; at += CLUSTER) {
+        const cluster = { offset: offset + at, data: data.subarray(at, at + CLUSTER) };
+        const previous = stored && ((await stored.get(cluster.offset)?.()) ?? ZEROS);
+        if (previous?.subarray(0, cluster.data.length).equals(cluster.data)) continue;
+        bytesChanged += cluster.data.length;
+        yield cluster;
+      }
+      bytesRead += data.length;
+      onProgress?.(virtualSize - offset - data.length);
+    }
+  }
+
   async function* clusters(): AsyncGenerator<Cluster> {
     const stream = connect(socket);
     using _ = onAbort(signal, async () => void stream.destroy());
     try {
       const client = await openNbd(stream, exportName, bitmap);
       if (client.size !== virtualSize) fail(`the disk has ${client.size} bytes instead of ${virtualSize}`);
-      for await (const { offset, data } of readAhead(client, dirtyRanges(client))) {
-        for (let at = 0; at < data.length; at += CLUSTER)
-          yield { offset: offset + at, data: data.subarray(at, at + CLUSTER) };
-        bytesRead += data.length;
-        onProgress?.(virtualSize - offset - data.length);
-      }
+      for (let start = 0; start < virtualSize; start += TABLE_SPAN) yield* changesFrom(client, start);
     } catch (error) {
       signal?.throwIfAborted();
+      if (error instanceof UnusableParent) throw error;
       fail(`cannot read the changes of ${target}: ${errorMessage(error)}. Run the backup again`);
     } finally {
       stream.destroy();
@@ -45,27 +59,42 @@ export async function copyChanges(
   }
   await writeOverlay(file, virtualSize, backing, clusters());
   onProgress?.(0);
-  return bytesRead;
+  return { bytesRead, bytesChanged };
 }
 
-async function* dirtyRanges({ size, extents }: NbdClient): AsyncGenerator<Range> {
-  for (let offset = 0; offset < size;)
-    for (const { length, isDirty } of await extents(offset, Math.min(WINDOW, size - offset))) {
-      const end = Math.min(offset + length, size);
-      if (end % CLUSTER !== 0 && end !== size) fail('the bitmap does not consist of whole clusters');
-      for (; isDirty && offset < end; offset += LONGEST_READ)
-        yield [offset, Math.min(LONGEST_READ, end - offset)];
+/** Returns the offsets of the clusters in one TABLE_SPAN that overlap an extent that must be read. */
+async function reportedClusters({ size, extents }: NbdClient, start: number): Promise<ReadonlySet<number>> {
+  const found = new Set<number>();
+  const limit = Math.min(start + TABLE_SPAN, size);
+  for (let offset = start; offset < limit;)
+    for (const { length, mustRead } of await extents(offset, limit - offset)) {
+      const end = Math.min(offset + length, limit);
+      for (let at = offset - (offset % CLUSTER); mustRead && at < end; at += CLUSTER) found.add(at);
       offset = end;
     }
+  return found;
+}
+
+/** Joins adjacent clusters, in ascending order. */
+function rangesOf(clusters: ReadonlySet<number>, size: number): readonly Range[] {
+  const ranges: [offset: number, length: number][] = [];
+  for (const offset of Float64Array.from(clusters).sort()) {
+    const [last, length] = [ranges.at(-1), Math.min(CLUSTER, size - offset)];
+    if (last !== undefined && last[0] + last[1] === offset && last[1] < LONGEST_READ) last[1] += length;
+    else ranges.push([offset, length]);
+  }
+  return ranges;
 }
 
 /** Yields the ranges in order. Their buffers are reused. */
-async function* readAhead(client: NbdClient, ranges: AsyncIterable<Range>): AsyncGenerator<Cluster> {
-  const buffers = Buffer.allocUnsafe(READS * LONGEST_READ);
+async function* readAhead(
+  client: NbdClient,
+  ranges: readonly Range[],
+  buffers: Buffer,
+): AsyncGenerator<Cluster> {
   const reads: Promise<Cluster>[] = [];
-  let count = 0;
-  for await (const [offset, length] of ranges) {
-    const start = (count++ % READS) * LONGEST_READ;
+  for (const [index, [offset, length]] of ranges.entries()) {
+    const start = (index % READS) * LONGEST_READ;
     const data = buffers.subarray(start, start + length);
     const read = client.read(offset, data).then(() => ({ offset, data }));
     // The failure is thrown when this read is the oldest.

@@ -1,23 +1,15 @@
 /** Writes a disk of a backup to a raw target, and verifies every image of its chain. */
-import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hostError } from '#src/host/host-error.ts';
 import { fail } from '../../storage/node.ts';
 import type { StoredDisk } from '../manifest.ts';
-import type { BackupSummary, Transfer } from '../store.ts';
-import { type Chain, diskIn } from './chain.ts';
-import { withDisk } from './files.ts';
+import type { Transfer } from '../store.ts';
+import { type Chain, type Layer, withLayers } from './chain.ts';
 import { convert, syncPath } from './images.ts';
 import { verifyImage } from './verification.ts';
 
 /** The copy is sequential. By default, QEMU would cache up to 32 MiB for each image. */
 const L2_CACHE_BYTES = 1 << 19;
-
-interface Layer {
-  readonly member: BackupSummary;
-  readonly image: StoredDisk;
-  readonly handle: FileHandle;
-}
 
 export function extractDisk(
   source: string,
@@ -26,13 +18,7 @@ export function extractDisk(
   target: string,
   transfer: Transfer,
 ): Promise<void> {
-  async function openBelow(layers: readonly Layer[]): Promise<void> {
-    const member = chain[layers.length];
-    if (member === undefined) return copyLayers(source, disk, layers, target, transfer);
-    const image = diskIn(member, disk);
-    return withDisk(member, image, (handle) => openBelow([...layers, { member, image, handle }]));
-  }
-  return openBelow([]);
+  return withLayers(chain, disk, (layers) => copyLayers(source, disk, layers, target, transfer));
 }
 
 /** Each backing file is an explicit descriptor, so that qemu-img ignores the paths in the images. */

@@ -10,19 +10,36 @@ export const QCOW2_MAGIC = 0x514649fb;
 const EXTERNAL_DATA_FILE = 0x04;
 const LARGEST_HEADER = 1 << 16;
 
-/** One buffer is hashed while the other is read. The progress is in bytes of the file. */
-export async function sha256OfFile(file: FileHandle, { onProgress, signal }: Transfer): Promise<string> {
+/**
+ * Yields the file in pieces, and returns its checksum. A piece is valid until the next one is requested, because one
+ * buffer is read while the other is in use. The progress is in bytes of the file.
+ */
+export async function* hashedChunks(
+  file: FileHandle,
+  { onProgress, signal }: Transfer,
+  chunkBytes: number = CHUNK_BYTES,
+): AsyncGenerator<Buffer, string> {
   const { size } = await file.stat();
   const hash = createHash('sha256');
-  let [current, next] = [Buffer.allocUnsafe(CHUNK_BYTES), Buffer.allocUnsafe(CHUNK_BYTES)];
+  let [current, next] = [Buffer.allocUnsafe(chunkBytes), Buffer.allocUnsafe(chunkBytes)];
   for (let offset = 0, length = 0; ; [current, next] = [next, current]) {
     signal?.throwIfAborted();
-    const reading = file.read(next, 0, CHUNK_BYTES, offset);
+    const reading = file.read(next, 0, chunkBytes, offset);
+    // The failure is thrown when the next piece is requested.
+    reading.catch(() => {});
     hash.update(current.subarray(0, length));
+    yield current.subarray(0, length);
     length = (await reading).bytesRead;
     if (length === 0) return hash.digest('hex');
     offset += length;
     onProgress?.(Math.max(0, size - offset));
+  }
+}
+
+export async function sha256OfFile(file: FileHandle, transfer: Transfer): Promise<string> {
+  for (const chunks = hashedChunks(file, transfer); ;) {
+    const { done, value } = await chunks.next();
+    if (done) return value;
   }
 }
 

@@ -8,7 +8,8 @@ import { fail } from '../../storage/node.ts';
 
 export interface Extent {
   readonly length: number;
-  readonly isDirty: boolean;
+  /** The extent is dirty. Without a bitmap, this means that it may contain data other than zeros. */
+  readonly mustRead: boolean;
 }
 
 /** Calls may overlap. After any failure, all calls reject. */
@@ -24,6 +25,7 @@ const OPTION = { go: 7, structuredReplies: 8, setContext: 10 };
 const OPTION_REPLY = { done: 1, info: 3, context: 4, firstError: 2 ** 31 };
 const COMMAND = { read: 0, blockStatus: 7 };
 const CHUNK = { none: 0, data: 1, hole: 2, blockStatus: 5, firstError: 2 ** 15 };
+const STATE = { dirty: 1, zero: 2 };
 const REQUEST_MAGIC = 0x25609513;
 const CHUNK_MAGIC = 0x668e33ef;
 const LARGEST_PAYLOAD = 2 << 20;
@@ -33,9 +35,12 @@ type Receive = (length: number) => Promise<Buffer>;
 type OnChunk = (type: number, payload: Buffer) => void;
 
 /** The caller destroys the stream. */
-export async function openNbd(stream: Duplex, exportName: string, bitmap: string): Promise<NbdClient> {
+export async function openNbd(stream: Duplex, exportName: string, bitmap?: string): Promise<NbdClient> {
   const receive = receiver(stream);
-  const size = await negotiate(stream, receive, exportName, `qemu:dirty-bitmap:${bitmap}`);
+  const context = bitmap === undefined ? 'base:allocation' : `qemu:dirty-bitmap:${bitmap}`;
+  const mustRead = (state: number): boolean =>
+    bitmap === undefined ? (state & STATE.zero) === 0 : (state & STATE.dirty) !== 0;
+  const size = await negotiate(stream, receive, exportName, context);
   const request = requester(stream, receive);
   return {
     size,
@@ -59,7 +64,7 @@ export async function openNbd(stream: Duplex, exportName: string, bitmap: string
         for (let at = 4; at < payload.length; at += 8)
           found.push({
             length: payload.readUInt32BE(at) || invalid(),
-            isDirty: (payload.readUInt32BE(at + 4) & 1) !== 0,
+            mustRead: mustRead(payload.readUInt32BE(at + 4)),
           });
       });
       return found.length > 0 ? found : invalid();

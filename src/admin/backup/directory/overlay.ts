@@ -5,18 +5,20 @@
 import type { FileHandle } from 'node:fs/promises';
 import { QCOW2_MAGIC } from './images.ts';
 
-const CLUSTER_BITS = 16;
+export const CLUSTER_BITS = 16;
 export const CLUSTER: number = 1 << CLUSTER_BITS;
 const TABLE_ENTRIES = CLUSTER / 8;
+/** The part of the disk that one L2 table describes. */
+export const TABLE_SPAN: number = TABLE_ENTRIES * CLUSTER;
 const REFCOUNT_ORDER = 4;
 const REFCOUNTS_PER_BLOCK = CLUSTER / 2;
 const USED_ONCE = 1n << 63n;
 /** Unlike an unallocated cluster, such a cluster hides the data of the backing file. */
-const READS_AS_ZEROS = 1n;
+export const READS_AS_ZEROS = 1n;
 const HEADER_BYTES = 104;
 const BACKING_FORMAT_EXTENSION = 0xe2792aca;
 const BACKING_NAME_OFFSET = 128;
-const ZEROS = Buffer.alloc(CLUSTER);
+export const ZEROS: Buffer = Buffer.alloc(CLUSTER);
 const BATCH_CLUSTERS = 64;
 /** Gigabytes of dirty pages would delay every fsync on the same disk, including those of the ledger. */
 const SYNC_CLUSTERS = 8 * BATCH_CLUSTERS;
@@ -51,7 +53,7 @@ export async function writeOverlay(
     return position;
   }
 
-  const l1 = Buffer.alloc(8 * Math.ceil(virtualSize / CLUSTER / TABLE_ENTRIES));
+  const l1 = Buffer.alloc(8 * Math.ceil(virtualSize / TABLE_SPAN));
   const l2 = Buffer.alloc(CLUSTER);
   let table: number | undefined;
   async function closeTable(): Promise<void> {
@@ -59,7 +61,7 @@ export async function writeOverlay(
     l2.fill(0);
   }
   for await (const { offset, data } of clusters) {
-    const next = Math.floor(offset / CLUSTER / TABLE_ENTRIES);
+    const next = Math.floor(offset / TABLE_SPAN);
     if (next !== table) await closeTable();
     table = next;
     const entry = data.equals(ZEROS) ? READS_AS_ZEROS : (await append(data)) | USED_ONCE;

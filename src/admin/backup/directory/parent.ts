@@ -27,10 +27,13 @@ export async function findBasis(
     return { sequence: 0, reason: 'the target has no backup that this cluster has made with --incremental' };
   const sequence = parent.sequence + 1;
   try {
-    const { length } = await requireExtensible(parent);
-    return isFullDue(parent.manifest.guest, sequence, length - 1, count)
+    const chain = await requireExtensible(parent);
+    const chainBytes = chain
+      .flatMap(({ manifest }) => manifest.disks)
+      .reduce((sum, { size }) => sum + size, 0);
+    return isFullDue(parent.manifest.guest, sequence, chain.length - 1, count)
       ? { sequence, reason: 'the periodic full backup is due' }
-      : { sequence, parent };
+      : { sequence, parent, chainBytes };
   } catch (error) {
     return { sequence, reason: errorMessage(error) };
   }

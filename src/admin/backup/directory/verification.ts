@@ -20,17 +20,26 @@ async function verifyFile(
 }
 
 /** The progress is in bytes of the file. */
-export async function verifyImage(
-  { source }: BackupSummary,
+export function verifyImage(
+  member: BackupSummary,
   disk: StoredDisk,
   handle: FileHandle,
   transfer: Transfer,
 ): Promise<void> {
+  return markingDamage(member, transfer.signal, verifyFile(member.source, disk, handle, transfer));
+}
+
+/** `reading` reads an image of that backup. */
+export async function markingDamage<T>(
+  { source }: BackupSummary,
+  signal: AbortSignal | undefined,
+  reading: Promise<T>,
+): Promise<T> {
   try {
-    await verifyFile(source, disk, handle, transfer);
+    return await reading;
   } catch (error) {
     // The file system may be read-only.
-    if (!transfer.signal?.aborted)
+    if (!signal?.aborted)
       await writeFile(join(source, DAMAGED_FILE), `${errorMessage(error)}\n`, {
         flag: 'wx',
         mode: 0o600,

@@ -20,9 +20,18 @@ import {
   type StoredDisk,
   stateFile,
 } from '../manifest.ts';
-import type { BackupStore, BackupSummary, BackupWriter, NbdDisk, Transfer } from '../store.ts';
+import {
+  type Amounts,
+  type BackupStore,
+  type BackupSummary,
+  type BackupWriter,
+  type NbdDisk,
+  type Transfer,
+  UnusableParent,
+} from '../store.ts';
 import { openChain, referenceTo } from './chain.ts';
 import { copyChanges } from './changes.ts';
+import { type Contents, withContents } from './contents.ts';
 import { convert, qcow2Problem, sha256OfFile, syncPath } from './images.ts';
 import { backingPath, backupName, guestDirectory, INCOMPLETE, namesIn } from './layout.ts';
 import { tryLock } from './lock.ts';
@@ -145,23 +154,26 @@ function createWriter(
     disks.push({ target, format: 'qcow2', virtualSize, name, size: (await file.stat()).size });
   }
 
-  async function addChanges(
-    disk: Required<NbdDisk>,
-    parent: BackupSummary,
-    transfer: Transfer,
-  ): Promise<number> {
+  async function addChanges(disk: NbdDisk, parent: BackupSummary, transfer: Transfer): Promise<Amounts> {
     const { target, virtualSize } = disk;
     const name = imageName(target);
     basedOn = referenceTo(parent);
     const backing = backingPath(basedOn.name, name);
     await using file = await open(join(partial, name), 'wx', 0o600);
-    const bytesRead = await keepingReserve(createClock(), directory, transfer.signal, (signal) =>
-      copyChanges(disk, file, backing, { ...transfer, signal }),
-    );
+    const amounts = await keepingReserve(createClock(), directory, transfer.signal, (signal) => {
+      const copy = (earlier?: Contents) => copyChanges(disk, file, backing, { ...transfer, signal }, earlier);
+      return disk.bitmap === undefined ? withContents(parent, target, signal, copy) : copy();
+    });
     await file.sync();
     await requireReserve(directory);
     disks.push({ target, format: 'qcow2', virtualSize, name, size: (await file.stat()).size });
-    return bytesRead;
+    return amounts;
+  }
+
+  /** All disks of a backup have the same parent. */
+  async function removeOverlays(unfinished: NbdDisk): Promise<void> {
+    for (const { target } of [...disks.splice(0), unfinished]) await rm(join(partial, imageName(target)));
+    basedOn = undefined;
   }
 
   async function hashDisks(transfer: Transfer, mayBeParent: boolean): Promise<readonly StoredDisk[]> {
@@ -220,7 +232,12 @@ function createWriter(
     increments: {
       findBasis: (origin, count) => findBasis(dirname(partial), origin, count),
       addChanges: (disk, parent, transfer = {}) =>
-        explaining(directory, transfer.signal, () => addChanges(disk, parent, transfer)),
+        explaining(directory, transfer.signal, () =>
+          addChanges(disk, parent, transfer).catch(async (error: unknown) => {
+            if (error instanceof UnusableParent) await removeOverlays(disk);
+            throw error;
+          }),
+        ),
     },
     commit: (description, transfer = {}) =>
       explaining(directory, transfer.signal, async () => {

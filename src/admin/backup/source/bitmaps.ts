@@ -31,7 +31,7 @@ interface Observed extends Omit<Tracked, 'id'> {
   readonly nodes: readonly BlockNode[];
 }
 
-/** Call this before the job begins, and its result afterward. Neither rejects, because a full backup needs no bitmap. */
+/** Call this before the job begins, and its result afterward. Neither rejects, because a backup is possible without a bitmap. */
 export async function startTracking(
   context: Context,
   { id, since = '' }: TrackingRequest,

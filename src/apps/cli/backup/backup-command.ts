@@ -217,9 +217,9 @@ function interruption(): AbortSignal {
 
 function summary(
   guest: string,
-  { source, node, consistency, disks, parent, bytesRead = 0 }: Captured,
+  { source, node, consistency, disks, parent, bytesRead = 0, bytesChanged = bytesRead }: Captured,
 ): string {
-  const changes = parent === undefined ? '' : `, incremental, ${sizeText(bytesRead)} changed`;
+  const changes = parent === undefined ? '' : `, incremental, ${sizeText(bytesChanged)} changed`;
   const sizes = listed(disks.map(({ target, virtualSize }) => `${target} (${sizeText(virtualSize)})`));
   return source === undefined
     ? `Would back up ${guest} from ${node} (${consistency}): ${sizes}`

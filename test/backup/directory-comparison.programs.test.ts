@@ -1,0 +1,83 @@
+/** Comparisons with a parent that fails. directory-chains.programs.test.ts covers their results. */
+import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { expect, onTestFinished, test } from 'vitest';
+import { DEFINITION_FILE } from '#src/admin/backup/manifest.ts';
+import { openStore } from '#src/admin/backup/open.ts';
+import { type Transfer, UnusableParent } from '#src/admin/backup/store.ts';
+import { MIB } from '#src/admin/storage/values.ts';
+import { must } from '#test/lab/run.ts';
+import { backUp, DEFINITION, DESCRIPTION, exportDisk, scratchDirectory, writeDisk } from './fixtures.ts';
+
+const LATER = { ...DESCRIPTION, time: '2026-02-01T02:00:00.000Z', tracking: { id: 'b', sequence: 1 } };
+
+/** The first disk has been compared. The test continues with the second. */
+async function setUp() {
+  const [home, store] = [scratchDirectory(), openStore(scratchDirectory())];
+  const serve = (name: string) => exportDisk(writeDisk(`${home}/${name}`, 32 * MIB, 24 * MIB), name);
+  const [vda, vdb] = [await serve('vda'), await serve('vdb')];
+  const parent = await backUp(store, [vda, vdb], { tracking: { id: 'a', sequence: 0 } });
+  const writer = await store.begin('web0', DESCRIPTION.cluster);
+  onTestFinished(writer.discard);
+  const { addChanges } = writer.increments ?? expect.unreachable();
+  await writer.addFile('definition', DEFINITION_FILE, DEFINITION);
+  expect(await addChanges(vda, parent)).toMatchObject({ bytesChanged: 0 });
+  return {
+    store,
+    writer,
+    vdb,
+    parent: parent.source,
+    compare: (transfer?: Transfer) => addChanges(vdb, parent, transfer),
+    async expectFullBackup(): Promise<void> {
+      for (const disk of [vda, vdb]) await writer.addDisk(disk);
+      const { source, manifest } = await writer.commit(LATER);
+      expect(manifest).toMatchObject({ format: 1, disks: [{ target: 'vda' }, { target: 'vdb' }] });
+      for (const name of ['vda', 'vdb'])
+        await must(['qemu-img', 'compare', '-F', 'raw', `${source}/${name}.qcow2`, `${home}/${name}`]);
+    },
+  };
+}
+
+test.each<[string, (size: number) => number]>([
+  ['refcounts, which the comparison does not need', () => 0x20000],
+  ['L1 table', () => 0x30001],
+  ['L2 table', () => 0x40002],
+  ['last byte', (size) => size - 1],
+])('damage in the %s is marked, and the backup becomes a full one', async (_, positionIn) => {
+  const { parent, compare, expectFullBackup } = await setUp();
+  const image = `${parent}/vdb.qcow2`;
+  await must([
+    'sh',
+    '-c',
+    `printf x | dd of=${image} bs=1 seek=${positionIn(statSync(image).size)} conv=notrunc`,
+  ]);
+  await expect(compare()).rejects.toThrow(UnusableParent);
+  expect(existsSync(`${parent}/damaged`)).toBe(true);
+  await expectFullBackup();
+});
+
+test('the backup becomes a full one if the parent is removed before the comparison', async () => {
+  const { parent, compare, expectFullBackup } = await setUp();
+  rmSync(parent, { recursive: true });
+  await expect(compare()).rejects.toThrow(UnusableParent);
+  await expectFullBackup();
+});
+
+test('the backup fails if the parent is removed during the comparison', async () => {
+  const { writer, parent, compare } = await setUp();
+  await compare({ onProgress: () => rmSync(parent, { recursive: true, force: true }) });
+  await expect(writer.commit(LATER)).rejects.toThrow('was removed');
+});
+
+test.each(['interrupted', 'cannot read the changes'])(
+  'a comparison that fails with "%s" leaves the parent usable',
+  async (message) => {
+    const { store, writer, vdb, parent, compare } = await setUp();
+    const stop = new AbortController();
+    const onProgress = () =>
+      message === 'interrupted' ? stop.abort(new Error(message)) : vdb.signal('SIGKILL');
+    await expect(compare({ onProgress, signal: stop.signal })).rejects.toThrow(message);
+    await writer.discard();
+    expect(await store.list()).toMatchObject([{ source: parent, problem: undefined }]);
+    expect(readdirSync(`${parent}/..`).filter((name) => name.startsWith('incomplete'))).toEqual([]);
+  },
+);
