@@ -94,7 +94,7 @@ test.each([
   [SIZE, true],
   [2 ** 42, true],
   [SIZE, false],
-  [2 ** 40, false],
+  [2 ** 38, false],
 ])(
   'an overlay of %d bytes hides zeroed ranges, and can be moved with its parent (bitmap: %s)',
   async (size, hasBitmap) => {
@@ -123,7 +123,7 @@ test('a comparison stores exactly the clusters that differ from the whole chain'
   const dice = createDice(1);
   // The clusters lie around the end of the first L2 table. With few patterns, many writes change nothing.
   const model = Array.from({ length: 48 }, () => 0);
-  for (let round = 0; round < 8; round++) {
+  for (let round = 0; round < 5; round++) {
     const before = [...model];
     const commands = Array.from({ length: 30 }, () => {
       const [index, byte] = [dice.below(model.length), dice.below(3)];

@@ -1,5 +1,5 @@
 /** Comparisons with a parent that fails. directory-chains.programs.test.ts covers their results. */
-import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { DEFINITION_FILE } from '#src/admin/backup/manifest.ts';
 import { openStore } from '#src/admin/backup/open.ts';
@@ -13,8 +13,10 @@ const LATER = { ...DESCRIPTION, time: '2026-02-01T02:00:00.000Z', tracking: { id
 /** The first disk has been compared. The test continues with the second. */
 async function setUp() {
   const [home, store] = [scratchDirectory(), openStore(scratchDirectory())];
-  const serve = (name: string) => exportDisk(writeDisk(`${home}/${name}`, 32 * MIB, 24 * MIB), name);
-  const [vda, vdb] = [await serve('vda'), await serve('vdb')];
+  const serve = (name: string, filled: number) =>
+    exportDisk(writeDisk(`${home}/${name}`, 2 * filled, filled), name);
+  // The second disk has more data than a comparison requests in advance.
+  const [vda, vdb] = [await serve('vda', MIB), await serve('vdb', 10 * MIB)];
   const parent = await backUp(store, [vda, vdb], { tracking: { id: 'a', sequence: 0 } });
   const writer = await store.begin('web0', DESCRIPTION.cluster);
   onTestFinished(writer.discard);
@@ -45,11 +47,9 @@ test.each<[string, (size: number) => number]>([
 ])('damage in the %s is marked, and the backup becomes a full one', async (_, positionIn) => {
   const { parent, compare, expectFullBackup } = await setUp();
   const image = `${parent}/vdb.qcow2`;
-  await must([
-    'sh',
-    '-c',
-    `printf x | dd of=${image} bs=1 seek=${positionIn(statSync(image).size)} conv=notrunc`,
-  ]);
+  const data = readFileSync(image);
+  const position = positionIn(data.length);
+  writeFileSync(image, data.fill(data.readUInt8(position) ^ 0x80, position, position + 1));
   await expect(compare()).rejects.toThrow(UnusableParent);
   expect(existsSync(`${parent}/damaged`)).toBe(true);
   await expectFullBackup();
