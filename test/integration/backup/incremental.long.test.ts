@@ -206,6 +206,9 @@ const EVENTS = {
     return { compared: /restarted/ };
   },
   async failOver() {
+    // QEMU caches the tables of a qcow2 image, so the crash would lose writes that the model has.
+    const flush = 'qemu-io -d /machine/peripheral/virtio-disk2/virtio-backend flush';
+    await shell(owner, `virsh qemu-monitor-command db --hmp '${flush}'`);
     await lab().kill(owner);
     await moved();
     await hasRejoined(peer);
