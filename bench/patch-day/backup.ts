@@ -19,7 +19,7 @@ export interface BackupAfter {
 }
 
 const SLOW = { timeout: 3_600_000 };
-const FILLED_PART = 0.7;
+const FILLED_PART = 0.5;
 const UPGRADED_PART = 0.02;
 const BLOCK = 4096;
 
@@ -73,7 +73,8 @@ export async function measureBackups(
     }
   }
 
-  await must(['mkfs.ext4', '-qF', '-E', 'lazy_itable_init=0,lazy_journal_init=0', image], SLOW);
+  // /usr/share has more small files than the default number of inodes allows.
+  await must(['mkfs.ext4', '-qF', '-i', '4096', '-E', 'lazy_itable_init=0,lazy_journal_init=0', image], SLOW);
   // The archive is cut off, so tar fails.
   const fill = `tar -C /usr -c share bin lib | head -c ${Math.round(FILLED_PART * statSync(image).size)} | tar -C ${mount} -x || true`;
   await mounted(() => must(['sh', '-c', fill], SLOW));
