@@ -89,6 +89,17 @@ const MIGRATE_BITS = {
   '--unsafe': 512,
   '--auto-converge': 8192,
   '--postcopy': 32_768,
+  '--parallel': 131_072,
+};
+
+const MIGRATE_PARAMETERS: Readonly<Record<string, (value: string) => Uint8Array>> = {
+  '--migrateuri': (value) => textParameter('migrate_uri', value),
+  '--bandwidth': (value) => sizeParameter('bandwidth', Number(value)),
+  '--postcopy-bandwidth': (value) => sizeParameter('bandwidth.postcopy', Number(value)),
+  '--available-switchover-bandwidth': (value) => sizeParameter('bandwidth.avail.switchover', Number(value)),
+  '--comp-methods': (value) => textParameter('compression', value),
+  // 1: the type is a signed integer.
+  '--parallel-connections': (value) => joined(text('parallel.connections'), word(1), word(Number(value))),
 };
 
 const SHUTDOWN_MODES: Readonly<Record<string, number>> = { acpi: 1, agent: 2 };
@@ -139,10 +150,9 @@ const VERBS: Readonly<Record<string, Verb>> = {
     procedure: 305,
     options: {
       ...Object.fromEntries(Object.keys(MIGRATE_BITS).map((option) => [option, false])),
-      '--desturi': true,
-      '--migrateuri': true,
-      '--bandwidth': true,
-      '--postcopy-bandwidth': true,
+      ...Object.fromEntries(
+        ['--desturi', ...Object.keys(MIGRATE_PARAMETERS)].map((option) => [option, true]),
+      ),
     },
     content: migrateContent,
   },
@@ -234,14 +244,9 @@ function list(options: readonly string[]): Request | undefined {
 }
 
 function migrateContent(domain: Uint8Array, given: Given): Uint8Array {
-  const speed = given.get('--bandwidth');
-  const laterSpeed = given.get('--postcopy-bandwidth');
-  const data = given.get('--migrateuri');
-  const parameters = [
-    ...(data === undefined ? [] : [textParameter('migrate_uri', data)]),
-    ...(speed === undefined ? [] : [sizeParameter('bandwidth', Number(speed))]),
-    ...(laterSpeed === undefined ? [] : [sizeParameter('bandwidth.postcopy', Number(laterSpeed))]),
-  ];
+  const parameters = Object.entries(MIGRATE_PARAMETERS).flatMap(([option, encode]) =>
+    given.has(option) ? [encode(given.get(option) ?? '')] : [],
+  );
   return joined(
     domain,
     // 1: the optional URI is present.

@@ -108,6 +108,8 @@ export interface GuestHostsOptions {
   /** The default suits benchmarks on an idle machine. Tests need more, such as `DEADTIME`. */
   readonly deadtime?: string;
   readonly hardware?: LabOptions;
+  /** The root file system that provides libvirt and QEMU. The default is this machine's. */
+  readonly libvirtRoot?: string;
   /** Replaces these parts of cluster.xml. */
   readonly cluster?: Partial<LabCluster>;
   /** Writes cluster.xml and the key instead of the fixture. `services` is the content of <rm>. */
@@ -125,6 +127,7 @@ export async function createGuestHosts(
     picket,
     deadtime = '2s',
     hardware,
+    libvirtRoot,
     cluster,
     configure,
     daemon = daemonScript,
@@ -133,7 +136,7 @@ export async function createGuestHosts(
   const lab = await createLab({ nodes: NODES, password: PASSWORD, ...hardware });
   let drbd: LabDrbd | undefined;
   try {
-    const libvirt = await installLibvirt(lab);
+    const libvirt = await installLibvirt(lab, libvirtRoot);
     const guests = new Map<string, Guest>();
     for (const [name, plan] of Object.entries(plans)) guests.set(name, await libvirt.addGuest(name, plan));
     const replicated = [...guests.keys()].filter((name) => plans[name]?.drbd === true);

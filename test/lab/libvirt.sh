@@ -3,8 +3,10 @@
 #   mount  mounts the node's own directories for libvirt's persistent data (LAB/nodes/NODE/libvirt), and
 #          its shared disks as /run/luns/NAME; hides /dev/kvm
 #   start  starts virtlogd and libvirtd unless they are running, and returns when libvirtd responds
+# If LAB/nodes/NODE/libvirt/root links to a root file system, its libvirt and QEMU replace those of this machine.
 lab=$1 node=$2
 dir=$lab/nodes/$node
+root=$(readlink "$dir/libvirt/root")
 own() { mkdir -p "$dir/libvirt/$1" "$2" && mount --bind "$dir/libvirt/$1" "$2"; }
 case $3 in
   mount)
@@ -22,8 +24,14 @@ case $3 in
       mount --bind "/run/$base" "/etc/$base"
     done
     # Read-only, or libvirt takes the file for a device that it can use.
-    if [ -e /dev/kvm ]; then : >/run/no-kvm; mount --bind /run/no-kvm /dev/kvm; mount -o remount,bind,ro /dev/kvm; fi ;;
+    if [ -e /dev/kvm ]; then : >/run/no-kvm; mount --bind /run/no-kvm /dev/kvm; mount -o remount,bind,ro /dev/kvm; fi
+    if [ -n "$root" ]; then
+      for path in /dev /proc /sys /run /etc/libvirt /var/{lib,log,cache}/libvirt "$lab"; do
+        mkdir -p "$root$path" && mount --rbind "$path" "$root$path"
+      done
+      touch "$root/etc/hosts" && mount --bind "$lab/hosts" "$root/etc/hosts"
+    fi ;;
   start)
-    pidof virtlogd >/dev/null || virtlogd --daemon
-    pidof libvirtd >/dev/null || libvirtd --daemon --listen ;;
+    pidof virtlogd >/dev/null || ${root:+chroot "$root"} virtlogd --daemon
+    pidof libvirtd >/dev/null || ${root:+chroot "$root"} libvirtd --daemon --listen ;;
 esac

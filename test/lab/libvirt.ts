@@ -56,14 +56,18 @@ export async function libvirtMissing(): Promise<string | undefined> {
   return undefined;
 }
 
-/** To be called before the first boot: from then on every boot of a node starts its libvirt before the script given to `install`. */
-export async function installLibvirt(lab: Lab): Promise<LibvirtHosts> {
+/**
+ * To be called before the first boot: from then on every boot of a node starts its libvirt before the script given to `install`.
+ * With `root`, libvirt and QEMU come from that root file system.
+ */
+export async function installLibvirt(lab: Lab, root?: string): Promise<LibvirtHosts> {
   const names = lab.nodes.map((node) => `${lab.address(node, 'lan0')} ${node}\n`);
   await writeFile(`${lab.directory}/hosts`, `127.0.0.1 localhost\n${names.join('')}`);
   for (const [index, node] of lab.nodes.entries()) {
     const directory = home(lab, node);
     await mkdir(`${directory}/etc/hooks`, { recursive: true });
     await mkdir(`${directory}/luns`);
+    if (root !== undefined) await symlink(root, `${directory}/root`);
     await writeFile(`${directory}/etc/libvirtd.conf`, daemonSettings(index));
     await writeFile(`${directory}/etc/qemu.conf`, qemuSettings(lab.address(node, 'lan0')));
     await writeFile(`${directory}/etc/libvirt.conf`, '');

@@ -1,5 +1,6 @@
 /** The default bandwidth limit of migrations, which leaves room for DRBD and heartbeats on their link. */
 import { type LinkSpeedPorts, linkSpeedTo } from '#src/base/link-speed.ts';
+import { hostOf } from './encryption.ts';
 
 /** Packet headers take another 6 %, so about a tenth of the link stays free and its queue stays short. */
 const SHARE_OF_LINK = 0.85;
@@ -16,8 +17,9 @@ export async function migrationBudget(ports: LinkSpeedPorts, address: string): P
 }
 
 export interface BandwidthShare {
-  /** The current limit in MiB/s, which changes when another migration begins or ends. */
-  readonly limit: () => number | undefined;
+  readonly budget: number | undefined;
+  /** The current limit in MiB/s less `reserve`, which changes when another migration begins or ends. */
+  readonly limit: (reserve: number) => number | undefined;
   release(): void;
 }
 
@@ -28,10 +30,11 @@ export function createBandwidthShares(): ShareBandwidth {
   let migrations = 0;
   return async (ports, uri) => {
     migrations += 1;
-    const host = URL.parse(uri)?.hostname.replace(/^\[(.*)]$/, '$1');
+    const host = hostOf(uri);
     const budget = host ? await migrationBudget(ports, host) : undefined;
     return {
-      limit: () => (budget === undefined ? undefined : Math.max(1, Math.floor(budget / migrations))),
+      budget,
+      limit: (reserve) => budget && Math.max(1, Math.floor(budget / migrations) - reserve),
       release() {
         migrations -= 1;
       },

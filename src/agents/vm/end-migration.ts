@@ -3,6 +3,7 @@
  * a guest that runs here now could run elsewhere a moment later. A probe of the source is valid only after this step.
  */
 import type { Millis } from '#src/base/ports.ts';
+import { completeCancellation } from './compression.ts';
 import { type Guest, type Observation, openGuest } from './guest.ts';
 import { isBusy, isOutgoing } from './job-info.ts';
 
@@ -33,6 +34,8 @@ export async function endMigration(guest: Guest): Promise<MigrationEnd> {
     const answer = await guest.call(['domjobinfo', guest.name]);
     if (answer.kind === 'silent') return { why: answer.message, unresponsive: true };
     const job = answer.kind === 'done' ? answer.job : undefined;
+    const isStuck = accepted && sent > 0 && ports.clock.now() - calmSince >= CALM_MS / 3;
+    if (isStuck || job?.type === 'Failed') await completeCancellation(guest);
     if (job === undefined || !isOutgoing(job)) return 'none';
     if (job.processed !== sent) calmSince = ports.clock.now();
     sent = job.processed;

@@ -38,6 +38,8 @@ export function routesTo(
  * migration from completing before then.
  */
 const BEFORE_SWITCH = '1';
+/** One channel takes at most one CPU. With more, an error can hang QEMU before 11.0 (fixed by 37c74b1dbb). */
+const ZSTD = ['--parallel', '--parallel-connections', '1', '--comp-methods', 'zstd'];
 
 /** The arguments that follow `virsh --connect URI`. The definition is copied to the target and kept on both hosts. */
 export function migrateArguments(
@@ -45,7 +47,7 @@ export function migrateArguments(
   { uri, data }: Route,
   settings: MigrationSettings,
 ): readonly string[] {
-  const { pause, tunnelled, unsafe, bandwidthMiB, postcopy, autoConverge } = settings;
+  const { pause, tunnelled, unsafe, bandwidthMiB, postcopy, autoConverge, compressed = false } = settings;
   const limit = (option: string): string[] =>
     bandwidthMiB === undefined ? [] : [option, String(bandwidthMiB)];
   return [
@@ -57,6 +59,8 @@ export function migrateArguments(
     ...(postcopy
       ? ['--postcopy', '--bandwidth', BEFORE_SWITCH, ...limit('--postcopy-bandwidth')]
       : ['--suspend', ...limit('--bandwidth')]),
+    // QEMU would compare the remaining memory with the compressed rate, and throttle a guest instead of switching over.
+    ...(compressed ? [...ZSTD, ...limit('--available-switchover-bandwidth')] : []),
     ...['--domain', name, '--desturi', uri],
     ...(data === undefined ? [] : ['--migrateuri', data]),
   ];

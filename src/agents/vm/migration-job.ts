@@ -4,6 +4,7 @@ import { type Millis, pause } from '#src/base/ports.ts';
 import type { MigrationProgress } from '#src/config/agent.ts';
 import { type Answer, callVirsh } from '#src/libvirt/virsh.ts';
 import type { BandwidthShare, ShareBandwidth } from './bandwidth.ts';
+import { completeCancellation, mayCompress, OVERSHOOT_MIB } from './compression.ts';
 import { endMigration, isInPostCopy, type MigrationEnd, uncancelled } from './end-migration.ts';
 import type { Guest } from './guest.ts';
 import { jobText, percentOf } from './job-info.ts';
@@ -31,6 +32,8 @@ const SWITCH_MS: Millis = 30_000;
 const SWITCH_RETRY_MS: Millis = 200;
 /** The default limit with a driver that reports no progress, and so hides a stall. */
 const UNOBSERVED_MS: Millis = 11 * 60_000;
+const CANCELED = 'the migration was canceled';
+const NOT_STARTED: Answer = { kind: 'silent', message: CANCELED, missing: false, late: false };
 
 export interface JobEnd {
   readonly answer: Answer;
@@ -61,6 +64,11 @@ export async function runMigration(
     settings.bandwidthMiB === undefined && !settings.postcopy && !('migrate_bandwidth' in guest.driver.lacks);
   const share = isShared ? await shareBandwidth(guest.operation.ports, route.data ?? route.uri) : undefined;
   try {
+    if (!settings.tunnelled && (await mayCompress(guest, route.uri, share?.budget))) {
+      const end = await runJob(guest, route, { ...settings, compressed: true }, progress, share);
+      // A QEMU that was built without zstd refuses the parameter before the transfer begins.
+      if (end.answer.kind !== 'refused' || !end.answer.stderr.includes("'zstd'")) return end;
+    }
     return await runJob(guest, route, settings, progress, share);
   } finally {
     share?.release();
@@ -75,6 +83,7 @@ async function runJob(
   share: BandwidthShare | undefined,
 ): Promise<JobEnd> {
   const { cancel, ports } = guest.operation;
+  if (cancel.aborted) return { answer: NOT_STARTED, ended: CANCELED, goesOn: undefined, hasSent: false };
   const { clock } = ports;
   const begun = clock.now();
   const limit = Math.min(
@@ -83,7 +92,8 @@ async function runJob(
   );
   const hasDeadline = guest.driver.cancels && (settings.timeout !== undefined || limit < DISTANT_MS);
   const until = Math.round(clock.wall() + limit);
-  let bandwidthMiB = settings.bandwidthMiB ?? share?.limit();
+  const reserve = settings.compressed === true ? OVERSHOOT_MIB : 0;
+  let bandwidthMiB = settings.bandwidthMiB ?? share?.limit(reserve);
   const steady = await uncancelled(guest);
   const giveUp = new AbortController();
   const over = new AbortController();
@@ -101,7 +111,7 @@ async function runJob(
   function reasonToEnd(): string | undefined {
     // With such a driver, only the exit of virsh or the operation's deadline ends the wait.
     if (!guest.driver.cancels) return undefined;
-    if (cancel.aborted) return 'the migration was canceled';
+    if (cancel.aborted) return CANCELED;
     if (switched) return undefined;
     if (watch.silence() !== undefined) return watch.silence();
     const stalled = stall();
@@ -116,7 +126,7 @@ async function runJob(
   /** This runs alongside the main loop, because a slow call must not delay the handover. */
   async function followShare({ limit: current }: BandwidthShare): Promise<void> {
     for (; !over.signal.aborted; await pause(clock, REPORT_MS, over.signal)) {
-      const wanted = current();
+      const wanted = current(reserve);
       // libvirt replaces a limit that is set before the transfer has begun.
       if (wanted === bandwidthMiB || !watch.hasSent()) continue;
       const request = ['migrate-setspeed', guest.name, '--bandwidth', String(wanted)];
@@ -230,6 +240,8 @@ function watchJob(guest: Guest, route: Route, over: AbortSignal): JobWatch {
       const answer = await callVirsh(guest.operation, guest.uri, ['domjobinfo', guest.name], ANSWER_MS, over);
       if (answer.kind !== 'done' || answer.job === undefined) continue;
       const info = answer.job;
+      // libvirt cancels the migration itself when it loses its connection to the target.
+      if (info.type === 'Failed') await completeCancellation(guest);
       sent = Math.max(sent, info.processed);
       detector.sample(info, clock.now());
       if (info.type !== 'None') progress = { percent: percentOf(info), words: jobText(info) };

@@ -50,6 +50,7 @@ export interface MigrationSettings {
   readonly autoConverge: boolean;
   readonly postcopy: boolean;
   readonly unsafe: boolean;
+  readonly compressed?: boolean;
 }
 
 export function migrationSettings(attributes: Attributes, { lacks }: Driver): MigrationSettings {

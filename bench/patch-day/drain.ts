@@ -1,0 +1,111 @@
+/** Compares a drain with serial runs of `virsh migrate --live`. Run this file directly to measure only this row. */
+import { libvirtUri } from '#test/lab/libvirt.ts';
+import { createMigrationHosts, type MigrationHosts } from '#test/lab/migration-hosts.ts';
+import { options } from '../lib/args.ts';
+import { drain } from '../lib/guests.ts';
+import { progress, report } from '../lib/stats.ts';
+
+const CASES = {
+  files: { contents: 'files', megabits: 1_000 },
+  fast: { contents: 'files', megabits: 10_000 },
+  random: { contents: 'random', megabits: 1_000 },
+} as const;
+
+export interface DrainFigures {
+  readonly seconds: number;
+  /** The average rate on the source's cards. */
+  readonly megabits: number;
+  /** The median round trip between the hosts, which every write to DRBD waits for. */
+  readonly roundTripMs: number;
+}
+
+export interface DrainOptions {
+  readonly guests?: number;
+  /** The memory of each guest, of which a quarter stays unused. */
+  readonly mib?: number;
+  readonly cases?: readonly string[];
+}
+
+/** Rejects if a guest's memory changes, or if a guest reboots or runs twice. */
+export async function measureDrain({
+  guests = 4,
+  mib = 1024,
+  cases = Object.keys(CASES),
+}: DrainOptions = {}): Promise<Readonly<Record<string, { picket: DrainFigures; virsh: DrainFigures }>>> {
+  const managed = Array.from({ length: guests }, (_, index) => `d${index + 1}`);
+  const unmanaged = managed.map((name) => `v${name}`);
+  const plan = { home: 'n1', memory: mib + 4 };
+  const hosts = await createMigrationHosts(Object.fromEntries(managed.map((name) => [name, plan])));
+  try {
+    for (const name of unmanaged) {
+      const guest = await hosts.libvirt.addGuest(name, plan);
+      await hosts.shell('n1', `virsh create ${guest.xmlFile}`);
+      await guest.ticks();
+    }
+    const all = [...managed, ...unmanaged];
+    const checksums = async (node: string): Promise<string> =>
+      (await Promise.all(all.map((name) => hosts.checksum(node, name, mib)))).join('');
+    const results: Record<string, { picket: DrainFigures; virsh: DrainFigures }> = {};
+    let [from, to] = ['n1', 'n2'];
+    for (const [label, { contents, megabits }] of Object.entries(CASES)) {
+      if (!cases.includes(label)) continue;
+      await hosts.setSpeed(megabits);
+      await Promise.all(all.map((name) => hosts.fill(from, name, contents, Math.floor(mib * 0.75))));
+      const before = await checksums(from);
+      const virsh = await observe(hosts, from, to, async () => {
+        const begin = performance.now();
+        const uri = libvirtUri(hosts.lab.address(to, 'lan0'));
+        for (const name of unmanaged) await hosts.shell(from, `virsh migrate --live ${name} ${uri}`);
+        return performance.now() - begin;
+      });
+      const picket = await observe(hosts, from, to, () => drain(hosts, from, managed));
+      if ((await checksums(to)) !== before) throw new Error(`the memory of a guest has changed (${label})`);
+      results[label] = { picket, virsh };
+      progress(`${label}: ${JSON.stringify(results[label])}`);
+      [from, to] = [to, from];
+    }
+    for (const name of managed) if ((await hosts.boots(name)) !== 1) throw new Error(`${name} has rebooted`);
+    await hosts.neverTwice();
+    return results;
+  } catch (error) {
+    progress(await hosts.logs());
+    throw error;
+  } finally {
+    await hosts.destroy();
+  }
+}
+
+/** `work` resolves with its duration in ms. */
+async function observe(
+  { lab, shell }: MigrationHosts,
+  from: string,
+  to: string,
+  work: () => Promise<number>,
+): Promise<DrainFigures> {
+  const sent = async (): Promise<number> =>
+    Number(await shell(from, `cd /sys/class/net; echo $(($(cat eth[01]/statistics/tx_bytes | paste -sd+)))`));
+  const before = await sent();
+  const ping = await shell(from, `ping -i 0.023 ${lab.address(to, 'lan0')} >/run/ping 2>&1 & echo $!`);
+  const ms = await work();
+  const replies = await shell(from, `kill ${ping.trim()}; cat /run/ping`);
+  const trips = [...replies.matchAll(/time=([\d.]+)/g)].map(([, time]) => Number(time)).sort((a, b) => a - b);
+  return {
+    seconds: Math.round(ms / 100) / 10,
+    megabits: Math.round((((await sent()) - before) * 8) / ms / 1_000),
+    roundTripMs: trips[trips.length >> 1] ?? Number.NaN,
+  };
+}
+
+const HELP = `Usage: node bench/patch-day/drain.ts [options]
+
+Drain a host with the libvirt and QEMU of Debian 13, and migrate as many equal guests with virsh. Requires root and the
+test packages.
+
+  --guests N   number of guests (4)
+  --mib M      memory of each guest (1024)
+  --cases A,B  files and random at 1 Gbit/s; fast, which is files at 10 Gbit/s (all)`;
+
+if (import.meta.main) {
+  const { numbers, lists } = options(HELP, { guests: 4, mib: 1024 }, [], { cases: Object.keys(CASES) });
+  report({ bench: 'drain', ...(await measureDrain({ ...numbers, cases: lists.cases })) });
+}
