@@ -1,6 +1,6 @@
 /** Compares a drain with serial runs of `virsh migrate --live`. Run this file directly to measure only this row. */
 import { libvirtUri } from '#test/lab/libvirt.ts';
-import { createMigrationHosts, type MigrationHosts } from '#test/lab/migration-hosts.ts';
+import { createMigrationHosts, type MigrationHosts, RESERVED_MIB } from '#test/lab/migration-hosts.ts';
 import { options } from '../lib/args.ts';
 import { drain } from '../lib/guests.ts';
 import { progress, report } from '../lib/stats.ts';
@@ -34,7 +34,7 @@ export async function measureDrain({
 }: DrainOptions = {}): Promise<Readonly<Record<string, { picket: DrainFigures; virsh: DrainFigures }>>> {
   const managed = Array.from({ length: guests }, (_, index) => `d${index + 1}`);
   const unmanaged = managed.map((name) => `v${name}`);
-  const plan = { home: 'n1', memory: mib + 4 };
+  const plan = { home: 'n1', memory: RESERVED_MIB + mib + 1 };
   const hosts = await createMigrationHosts(Object.fromEntries(managed.map((name) => [name, plan])));
   try {
     for (const name of unmanaged) {

@@ -5,8 +5,9 @@ import { obtainDebian } from '#test/vm/image/debian.ts';
 import { createGuestHosts, type GuestHosts, type GuestPlan } from './guest-hosts.ts';
 import { must } from './run.ts';
 
-/** The lab's guest uses only the memory below this address. */
-const FIRST_ADDRESS = 4 * 1024 ** 2;
+/** The guests of the lab use only the memory below this address. */
+export const RESERVED_MIB = 16;
+const FIRST_ADDRESS = RESERVED_MIB * 1024 ** 2;
 
 export interface MigrationHosts extends GuestHosts {
   /** Sets the speed in Mbit/s that the cards report and reach. */
