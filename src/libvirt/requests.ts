@@ -247,17 +247,10 @@ function migrateContent(domain: Uint8Array, given: Given): Uint8Array {
   const parameters = Object.entries(MIGRATE_PARAMETERS).flatMap(([option, encode]) =>
     given.has(option) ? [encode(given.get(option) ?? '')] : [],
   );
-  return joined(
-    domain,
-    // 1: the optional URI is present.
-    word(1),
-    text(given.get('--desturi') ?? ''),
-    word(parameters.length),
-    ...parameters,
-    // An empty cookie.
-    word(0),
-    word(flagsOf(given, MIGRATE_BITS)),
-  );
+  // 1: the optional URI is present.
+  const uri = joined(word(1), text(given.get('--desturi') ?? ''));
+  const [cookie, flags] = [word(0), word(flagsOf(given, MIGRATE_BITS))];
+  return joined(domain, uri, word(parameters.length), ...parameters, cookie, flags);
 }
 
 /** virDomainState, with the reasons for each state. */

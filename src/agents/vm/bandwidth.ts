@@ -16,11 +16,10 @@ export async function migrationBudget(ports: LinkSpeedPorts, address: string): P
   return megabits === undefined ? undefined : budgetOf(megabits);
 }
 
-export interface BandwidthShare {
+export interface BandwidthShare extends Disposable {
   readonly budget: number | undefined;
   /** The current limit in MiB/s less `reserve`, which changes when another migration begins or ends. */
   readonly limit: (reserve: number) => number | undefined;
-  release(): void;
 }
 
 /** Divides the budget equally among this host's outgoing migrations. `uri` is the destination of the memory. */
@@ -35,7 +34,7 @@ export function createBandwidthShares(): ShareBandwidth {
     return {
       budget,
       limit: (reserve) => budget && Math.max(1, Math.floor(budget / migrations) - reserve),
-      release() {
+      [Symbol.dispose]() {
         migrations -= 1;
       },
     };

@@ -12,10 +12,8 @@ export async function withEncryption(
   if (!mayTunnel(route.uri, settings) || (await isShared?.(hostOf(route.data) || nodeName)) !== true)
     return { route, settings };
   // libvirt refuses post-copy and a destination for the memory together with a tunnel.
-  return {
-    route: { ...route, data: undefined },
-    settings: { ...settings, tunnelled: true, postcopy: false },
-  };
+  const tunnel = { ...settings, tunnelled: true, postcopy: false };
+  return { route: { ...route, data: undefined }, settings: tunnel };
 }
 
 /** Whether a migration to that URI uses the tunnel if its network is shared. */

@@ -81,11 +81,8 @@ const MAY_BE_MIGRATING: MigrationEnd = {
  * only the guest's state identifies this case.
  */
 export function isInPostCopy(observation: Observation): boolean {
-  return (
-    observation.kind === 'known' &&
-    observation.domain.state === 'paused' &&
-    observation.domain.reason.startsWith('post-copy')
-  );
+  const domain = observation.kind === 'known' ? observation.domain : undefined;
+  return domain?.state === 'paused' && domain.reason.startsWith('post-copy');
 }
 
 /** Reopens the guest for cleanup that must run even though the operation was canceled. */

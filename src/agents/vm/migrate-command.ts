@@ -17,19 +17,14 @@ export function routesTo(
   driver: Driver,
 ): readonly Route[] {
   const mapped = settings.mapping.get(target.nodeName.toLowerCase());
+  const dataTo = (host: string): string | undefined => (settings.tunnelled ? undefined : `tcp://${host}`);
   if (settings.uri !== undefined) {
     const host = bracketed(mapped ?? target.nodeName);
-    return [
-      {
-        uri: settings.uri.replaceAll('%s', host),
-        data: mapped === undefined ? undefined : dataTo(host, settings),
-      },
-    ];
+    const data = mapped === undefined ? undefined : dataTo(host);
+    return [{ uri: settings.uri.replaceAll('%s', host), data }];
   }
-  const hosts = mapped === undefined ? target.addresses : [mapped];
-  return hosts
-    .map(bracketed)
-    .map((host) => ({ uri: driver.uriOf(settings.transport, host), data: dataTo(host, settings) }));
+  const hosts = (mapped === undefined ? target.addresses : [mapped]).map(bracketed);
+  return hosts.map((host) => ({ uri: driver.uriOf(settings.transport, host), data: dataTo(host) }));
 }
 
 /**
@@ -64,10 +59,6 @@ export function migrateArguments(
     ...['--domain', name, '--desturi', uri],
     ...(data === undefined ? [] : ['--migrateuri', data]),
   ];
-}
-
-function dataTo(host: string, { tunnelled }: MigrationSettings): string | undefined {
-  return tunnelled ? undefined : `tcp://${host}`;
 }
 
 function bracketed(host: string): string {

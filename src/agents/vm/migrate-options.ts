@@ -6,8 +6,6 @@ import type { AttributeFinding } from '#src/config/agent.ts';
 import type { Attributes } from '../attributes.ts';
 import { doubtful, wrong } from '../mapped/attribute-kinds.ts';
 
-type Options = ReadonlySet<string>;
-
 /** The attributes that replace these options. */
 const ATTRIBUTES: Readonly<Record<string, string>> = {
   '--bandwidth': 'use migrate_bandwidth="..."',
@@ -17,7 +15,7 @@ const ATTRIBUTES: Readonly<Record<string, string>> = {
   '--migrateuri': 'use migration_mapping="..."',
 };
 /** Options that Picket honors or sets for every migration. */
-const HONORED: Options = new Set([
+const HONORED: ReadonlySet<string> = new Set([
   ...['--unsafe', '--tunnelled', '--tls'],
   ...['--live', '--p2p', '--persistent', '--auto-converge', '--verbose', '--change-protection'],
 ]);
@@ -43,7 +41,7 @@ export function reviewMigrateOptions(attributes: Attributes): readonly Attribute
 }
 
 /** Options in `migrate_options`, without their values. */
-function optionsOf(attributes: Attributes): Options {
+function optionsOf(attributes: Attributes): ReadonlySet<string> {
   const tokens = (attributes['migrate_options'] ?? '').split(/\s+/);
   return new Set(tokens.filter((token) => token.startsWith('--')).map((token) => token.split('=')[0] ?? ''));
 }

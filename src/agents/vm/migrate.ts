@@ -117,11 +117,8 @@ async function withBlockedPort(
 }
 
 /** Whether the attempt failed because the target was unreachable, so that another route may work. */
-async function isUnreachable(
-  guest: Guest,
-  route: Route,
-  { answer, ended, hasSent }: JobEnd,
-): Promise<boolean> {
+async function isUnreachable(guest: Guest, route: Route, end: JobEnd): Promise<boolean> {
+  const { answer, ended, hasSent } = end;
   if (answer.kind !== 'refused' || ended !== undefined || hasSent) return false;
   // libvirt has no error number for this case.
   if (isUnreached(answer.stderr)) return true;

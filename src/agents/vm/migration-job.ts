@@ -38,9 +38,9 @@ const NOT_STARTED: Answer = { kind: 'silent', message: CANCELED, missing: false,
 export interface JobEnd {
   readonly answer: Answer;
   /** Why Picket aborted the migration; undefined if it did not. */
-  readonly ended: string | undefined;
+  readonly ended?: string;
   /** Why the migration may still be in progress, although Picket no longer waits for it. */
-  readonly goesOn: string | undefined;
+  readonly goesOn?: string | undefined;
   /** Whether any memory was sent to the target. */
   readonly hasSent: boolean;
   /** The migration was canceled because it reached its time limit or does not converge. */
@@ -62,17 +62,13 @@ export async function runMigration(
   // In post-copy, the guest waits for each missing page, so only an explicit limit applies.
   const isShared =
     settings.bandwidthMiB === undefined && !settings.postcopy && !('migrate_bandwidth' in guest.driver.lacks);
-  const share = isShared ? await shareBandwidth(guest.operation.ports, route.data ?? route.uri) : undefined;
-  try {
-    if (!settings.tunnelled && (await mayCompress(guest, route.uri, share?.budget))) {
-      const end = await runJob(guest, route, { ...settings, compressed: true }, progress, share);
-      // A QEMU that was built without zstd refuses the parameter before the transfer begins.
-      if (end.answer.kind !== 'refused' || !end.answer.stderr.includes("'zstd'")) return end;
-    }
-    return await runJob(guest, route, settings, progress, share);
-  } finally {
-    share?.release();
+  using share = isShared ? await shareBandwidth(guest.operation.ports, route.data ?? route.uri) : undefined;
+  if (!settings.tunnelled && (await mayCompress(guest, route.uri, share?.budget))) {
+    const end = await runJob(guest, route, { ...settings, compressed: true }, progress, share);
+    // A QEMU that was built without zstd refuses the parameter before the transfer begins.
+    if (end.answer.kind !== 'refused' || !end.answer.stderr.includes("'zstd'")) return end;
   }
+  return await runJob(guest, route, settings, progress, share);
 }
 
 async function runJob(
@@ -83,7 +79,7 @@ async function runJob(
   share: BandwidthShare | undefined,
 ): Promise<JobEnd> {
   const { cancel, ports } = guest.operation;
-  if (cancel.aborted) return { answer: NOT_STARTED, ended: CANCELED, goesOn: undefined, hasSent: false };
+  if (cancel.aborted) return { answer: NOT_STARTED, ended: CANCELED, hasSent: false };
   const { clock } = ports;
   const begun = clock.now();
   const limit = Math.min(
@@ -120,7 +116,7 @@ async function runJob(
     if (stalled !== undefined) return `${stalled.message}. ${remedies(settings, bandwidthMiB)}`;
     if (clock.now() - begun < limit) return undefined;
     if (settings.postcopy) return `the migration did not switch to post-copy within ${durationText(limit)}`;
-    return `the migration timed out after ${durationText(limit)} (${watch.progress().words}). Increase or remove the timeout. ${remedies(settings, bandwidthMiB)}`;
+    return `the migration timed out after ${durationText(limit)} (${watch.progress.words}). Increase or remove the timeout. ${remedies(settings, bandwidthMiB)}`;
   }
 
   /** This runs alongside the main loop, because a slow call must not delay the handover. */
@@ -128,7 +124,7 @@ async function runJob(
     for (; !over.signal.aborted; await pause(clock, REPORT_MS, over.signal)) {
       const wanted = current(reserve);
       // libvirt replaces a limit that is set before the transfer has begun.
-      if (wanted === bandwidthMiB || !watch.hasSent()) continue;
+      if (wanted === bandwidthMiB || !watch.hasSent) continue;
       const request = ['migrate-setspeed', guest.name, '--bandwidth', String(wanted)];
       const answer = await callVirsh(steady.operation, guest.uri, request, ANSWER_MS, over.signal);
       if (answer.kind === 'done') bandwidthMiB = wanted;
@@ -150,18 +146,13 @@ async function runJob(
       if (!switched || cancel.aborted) {
         if (how === 'none') await pause(clock, EXIT_WAIT_MS, over.signal);
         giveUp.abort();
-        return {
-          answer: await job,
-          ended,
-          goesOn: describeEnd(how),
-          hasSent: watch.hasSent(),
-          tooSlow: tooSlow && !cancel.aborted,
-        };
+        const end = { answer: await job, ended, goesOn: describeEnd(how), hasSent: watch.hasSent };
+        return { ...end, tooSlow: tooSlow && !cancel.aborted };
       }
     }
     // Post-copy cannot be canceled, but a stalled one must not keep its command waiting.
     if (switched && stall()?.kind === 'transfer') giveUp.abort();
-    const { percent, words: message } = watch.progress();
+    const { percent, words: message } = watch.progress;
     progress({
       percent,
       words: switched ? `running on the target, transferring memory: ${message}` : message,
@@ -173,19 +164,12 @@ async function runJob(
   }
   const answer = await job;
   const follows = switched && answer.kind === 'silent';
-  const goesOn = follows ? describeEnd('post-copy') : undefined;
-  return { answer, ended: undefined, goesOn, hasSent: watch.hasSent() };
+  return { answer, goesOn: follows ? describeEnd('post-copy') : undefined, hasSent: watch.hasSent };
 }
 
 /** The settings that help a guest that changes its memory faster than it can be transferred. */
-function remedies(
-  { pause: isPaused, autoConverge, tunnelled }: MigrationSettings,
-  bandwidthMiB: number | undefined,
-): string {
-  const faster =
-    bandwidthMiB === undefined
-      ? 'use a faster link'
-      : `raise migrate_bandwidth (the limit was ${bandwidthMiB} MiB/s)`;
+function remedies({ pause: isPaused, autoConverge, tunnelled }: MigrationSettings, limit?: number): string {
+  const faster = limit ? `raise migrate_bandwidth (the limit was ${limit} MiB/s)` : 'use a faster link';
   if (isPaused) return `To shorten the migration, ${faster}`;
   const throttle = autoConverge ? '' : 'auto_converge="yes", ';
   const postcopy = tunnelled ? 'postcopy="yes" with tunnelled="no" (unencrypted)' : 'postcopy="yes"';
@@ -220,8 +204,8 @@ export async function answers(
 
 interface JobWatch {
   /** Progress as last reported by libvirt. */
-  progress(): MigrationProgress;
-  hasSent(): boolean;
+  progress: MigrationProgress;
+  hasSent: boolean;
   stall(): Stall | undefined;
   /** Why the target is considered lost, or undefined. A hung libvirt still accepts connections. */
   silence(): string | undefined;
@@ -229,10 +213,14 @@ interface JobWatch {
 
 function watchJob(guest: Guest, route: Route, over: AbortSignal): JobWatch {
   const { clock } = guest.operation.ports;
-  let progress: MigrationProgress = { percent: undefined, words: 'starting' };
   const detector = createStallDetector(clock.now());
-  let sent = 0;
   let silence: string | undefined;
+  const watch: JobWatch = {
+    progress: { percent: undefined, words: 'starting' },
+    hasSent: false,
+    stall: () => detector.stall(clock.now()),
+    silence: () => (watch.hasSent ? undefined : silence),
+  };
 
   async function pollProgress(): Promise<void> {
     while (!over.aborted) {
@@ -242,16 +230,16 @@ function watchJob(guest: Guest, route: Route, over: AbortSignal): JobWatch {
       const info = answer.job;
       // libvirt cancels the migration itself when it loses its connection to the target.
       if (info.type === 'Failed') await completeCancellation(guest);
-      sent = Math.max(sent, info.processed);
+      watch.hasSent ||= info.processed > 0;
       detector.sample(info, clock.now());
-      if (info.type !== 'None') progress = { percent: percentOf(info), words: jobText(info) };
+      if (info.type !== 'None') watch.progress = { percent: percentOf(info), words: jobText(info) };
     }
   }
 
   async function checkTarget(): Promise<void> {
-    while (!over.aborted && sent === 0 && silence === undefined) {
+    while (!over.aborted && !watch.hasSent && silence === undefined) {
       await pause(clock, QUIET_MS, over);
-      if (over.aborted || sent > 0) return;
+      if (over.aborted || watch.hasSent) return;
       if (!(await answers(guest, route, BUSY_TARGET_MS, over)) && !over.aborted)
         silence = `libvirt on the target does not respond (${route.uri})`;
     }
@@ -259,10 +247,5 @@ function watchJob(guest: Guest, route: Route, over: AbortSignal): JobWatch {
 
   void pollProgress();
   void checkTarget();
-  return {
-    progress: () => progress,
-    hasSent: () => sent > 0,
-    stall: () => detector.stall(clock.now()),
-    silence: () => (sent === 0 ? silence : undefined),
-  };
+  return watch;
 }

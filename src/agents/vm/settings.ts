@@ -26,7 +26,8 @@ export function guestSettings(attributes: Attributes): GuestSettings {
     xmlfile: given(attributes, 'xmlfile'),
     path: (given(attributes, 'path') ?? '').split(':').filter((directory) => directory !== ''),
     snapshot: given(attributes, 'snapshot')?.replace(/\/+$/, ''),
-    statusProgram: programOf(attributes),
+    // Some rgmanager versions used "0" as the default.
+    statusProgram: unless('0', given(attributes, 'status_program')),
     noKill: isOn(attributes['no_kill'], false),
     announces: isOn(attributes['announce'], true),
     staysOff: given(attributes, 'on_shutdown') === 'stay',
@@ -62,7 +63,7 @@ export function migrationSettings(attributes: Attributes, { lacks }: Driver): Mi
         .filter((pair) => pair.includes(':'))
         .map((pair) => [pair.slice(0, pair.indexOf(':')).toLowerCase(), pair.slice(pair.indexOf(':') + 1)]),
     ),
-    uri: unlessAuto(attributes, 'migration_uri'),
+    uri: unless('auto', given(attributes, 'migration_uri')),
     transport: given(attributes, 'migrate_transport') ?? 'ssh',
     tunnelled: isTunneled(attributes),
     tunnelsIfShared: isOn(attributes['tunnelled'], true),
@@ -87,27 +88,13 @@ export function migrateTimeout(attributes: Attributes): Millis | undefined {
 
 /** URI of the configured hypervisor; undefined for the host's own. */
 export function hypervisorUri(attributes: Attributes): string | undefined {
-  const uri = unlessAuto(attributes, 'hypervisor_uri');
-  if (uri !== undefined) return uri;
-  switch (unlessAuto(attributes, 'hypervisor')) {
-    case 'qemu':
-      return QEMU_URI;
-    case 'xen':
-      return XEN_URI;
-    default:
-      return undefined;
-  }
+  const hypervisor = given(attributes, 'hypervisor');
+  const named = hypervisor === 'qemu' ? QEMU_URI : hypervisor === 'xen' ? XEN_URI : undefined;
+  return unless('auto', given(attributes, 'hypervisor_uri')) ?? named;
 }
 
-/** Some rgmanager versions used "0" as the default. */
-function programOf(attributes: Attributes): string | undefined {
-  const program = given(attributes, 'status_program');
-  return program === '0' ? undefined : program;
-}
-
-function unlessAuto(attributes: Attributes, name: string): string | undefined {
-  const value = given(attributes, name);
-  return value === 'auto' ? undefined : value;
+function unless(placeholder: string, value: string | undefined): string | undefined {
+  return value === placeholder ? undefined : value;
 }
 
 function positive(attributes: Attributes, name: string): number | undefined {
