@@ -294,10 +294,7 @@ const JOB_OPERATIONS = [
 function readJob(reply: XdrReader): Reading {
   const type = reply.word();
   const parameters = new Map(type === 0 ? [] : Array.from({ length: reply.word() }, () => reply.parameter()));
-  const value = (name: string): number | undefined => {
-    const found = parameters.get(name);
-    return found === undefined ? undefined : Number(found);
-  };
+  const value = (name: string) => (parameters.has(name) ? Number(parameters.get(name)) : undefined);
   const operation = value('operation');
   const throttle = value('auto_converge_throttle') ?? 0;
   return {

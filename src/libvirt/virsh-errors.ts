@@ -62,6 +62,7 @@ export function lockConflict(stderr: string): LockConflict | undefined {
   return { reason: `another process has locked ${disk} (${error})`, image };
 }
 
+const CANNOT_CONNECT = 'cannot connect to the target at $1: $2';
 /** Explanations for failed migrations. The first match wins, and `$1` refers to a capture group. */
 const MIGRATION: readonly (readonly [pattern: RegExp, explanation: string])[] = [
   [/operation aborted.*cance(?:l|ll)ed|migration was cance(?:l|ll)ed/, 'the migration was canceled'],
@@ -86,7 +87,7 @@ const MIGRATION: readonly (readonly [pattern: RegExp, explanation: string])[] = 
   [/Permission denied(?:, please| \()/, "the target refused the ssh login; authorize root's key there"],
   [/ssh: connect to host (\S+) port (\d+): ([^:\n]*)/, 'ssh cannot reach the target ($1, port $2): $3'],
   [/ssh: Could not resolve hostname ([^:]+)/, "cannot resolve the target's address $1"],
-  [/unable to connect to server at '([^']+)': (.*)/, 'cannot connect to the target at $1: $2'],
+  [/(?:connect to server at|out' failed: Failed to connect to) '([^']+)': (.*)/, CANNOT_CONNECT],
   [/Unable to resolve address '([^']+)'/, "cannot resolve the target's address $1"],
   [
     /Failed to connect to remote libvirt URI (\S+?):? (.*)/,
@@ -118,7 +119,7 @@ const MIGRATION: readonly (readonly [pattern: RegExp, explanation: string])[] = 
 
 /** Whether the target was unreachable, so the migration never began. Localized messages are not recognized. */
 export function isUnreached(stderr: string): boolean {
-  return /unable to connect to server at|Unable to resolve address|Failed to connect to remote libvirt|Host key verification|Permission denied(?:, please| \()|Cannot recv data: ssh: |No route to host/i.test(
+  return /unable to connect to server at|out' failed: Failed to connect to|Unable to resolve address|Failed to connect to remote libvirt|Host key verification|Permission denied(?:, please| \()|Cannot recv data: ssh: |No route to host/i.test(
     stderr,
   );
 }

@@ -159,6 +159,20 @@ it('migrates with the flags and values that virsh would send', async () => {
   );
 });
 
+it('requests compression with the types that libvirt requires', async () => {
+  const { ask, asked } = daemon({ [MIGRATE]: word(0) });
+  const zstd = '--parallel --parallel-connections 1 --comp-methods zstd --available-switchover-bandwidth 96';
+  expect(await ask(`migrate ${zstd} --domain g1 --desturi qemu+tcp://n2/system`)).toEqual(done(''));
+  expect(asked[3]?.content).toEqual(
+    joined(
+      ...[guest(3), word(1), text('qemu+tcp://n2/system'), word(3)],
+      ...[text('bandwidth.avail.switchover'), word(4), word(0), word(96)],
+      ...[textParameter('compression', 'zstd'), text('parallel.connections'), word(1), word(1)],
+      ...[word(0), word(1 << 17)],
+    ),
+  );
+});
+
 it('reports libvirt errors, such as starting a running guest', async () => {
   const { ask } = daemon({ [CREATE]: { error: 'internal error: no\nsuch disk' } });
   expect(await ask('start g1')).toEqual(refused('Domain is already active', 55));

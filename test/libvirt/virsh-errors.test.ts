@@ -156,6 +156,10 @@ describe('a migration that failed', () => {
   it.each([
     ["error: unable to connect to server at 'n2:16509': No route to host", true],
     [
+      "error: operation failed: job 'migration out' failed: Failed to connect to 'n2:49152': Connection refused",
+      true,
+    ],
+    [
       'error: Cannot recv data: ssh: connect to host n2 port 22: Connection refused: Connection reset by peer',
       true,
     ],

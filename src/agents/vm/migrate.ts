@@ -108,11 +108,8 @@ async function withBlockedPort(
   const result = resultOf(end);
   if (result.ok || end.hasSent || guest.cancelled() || data === undefined || blockedPort === undefined)
     return result;
-  const blocked = await waitAtMost(
-    guest.operation.ports.clock,
-    Math.min(PORT_TEST_MS, guest.left() / 2),
-    blockedPort(data),
-  );
+  const limit = Math.min(PORT_TEST_MS, guest.left() / 2);
+  const blocked = await waitAtMost(guest.operation.ports.clock, limit, blockedPort(data));
   return blocked === undefined ? result : { ...result, reason: `${result.reason}; ${blocked}` };
 }
 
@@ -128,12 +125,8 @@ async function isUnreachable(guest: Guest, route: Route, end: JobEnd): Promise<b
 /** Waits until both hosts have cleaned up. An error message does not prove that an attempt left nothing behind. */
 async function mayRetry(guest: Guest, { uri }: Route): Promise<boolean> {
   const { clock } = guest.operation.ports;
-  for (
-    const end = clock.now() + CLEANUP_MS;
-    clock.now() < end && !guest.cancelled();
-    await guest.wait(POLL_MS)
-  ) {
-    if (guest.left() <= 0) break;
+  const end = clock.now() + CLEANUP_MS;
+  for (; clock.now() < end && !guest.cancelled() && guest.left() > 0; await guest.wait(POLL_MS)) {
     if ((await busyWith(guest)) !== undefined || !isHere(await guest.observe())) continue;
     const there = await callVirsh(guest.operation, uri, ['domstate', '--reason', guest.name], QUERY_MS);
     if (there.kind !== 'done') return there.kind === 'refused' && isAbsent(there);
@@ -147,7 +140,6 @@ function resultOf({ answer, ended, goesOn }: JobEnd): OperationResult {
   if (goesOn !== undefined) return timedOutResult(ended === undefined ? goesOn : `${ended}; ${goesOn}`);
   if (ended !== undefined) return failed(ended);
   if (answer.kind === 'refused') return failed(migrationText(answer));
-  return answer.missing
-    ? failed(answer.message)
-    : timedOutResult(`${answer.message}; the migration may still be in progress`);
+  if (answer.missing) return failed(answer.message);
+  return timedOutResult(`${answer.message}; the migration may still be in progress`);
 }

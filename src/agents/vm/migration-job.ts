@@ -2,7 +2,7 @@
 import { durationText } from '#src/base/elapsed-time.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
 import type { MigrationProgress } from '#src/config/agent.ts';
-import { type Answer, callVirsh } from '#src/libvirt/virsh.ts';
+import { type Answer, callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
 import type { BandwidthShare, ShareBandwidth } from './bandwidth.ts';
 import { completeCancellation, mayCompress, OVERSHOOT_MIB } from './compression.ts';
 import { endMigration, isInPostCopy, type MigrationEnd, uncancelled } from './end-migration.ts';
@@ -21,8 +21,6 @@ const CANCEL_MS: Millis = 10 * 60_000;
 const REPORT_MS: Millis = 2_000;
 /** If no memory has been sent after this time, the target is checked for reachability. */
 const QUIET_MS: Millis = 10_000;
-/** libvirt has taken several seconds to respond on loaded hosts. */
-const ANSWER_MS: Millis = 10_000;
 /** The check of the target needs a new login while that host starts QEMU, and a timeout cancels the migration. */
 const BUSY_TARGET_MS: Millis = 25_000;
 /** Time for virsh to exit after its job has ended. */
@@ -126,7 +124,7 @@ async function runJob(
       // libvirt replaces a limit that is set before the transfer has begun.
       if (wanted === bandwidthMiB || !watch.hasSent) continue;
       const request = ['migrate-setspeed', guest.name, '--bandwidth', String(wanted)];
-      const answer = await callVirsh(steady.operation, guest.uri, request, ANSWER_MS, over.signal);
+      const answer = await callVirsh(steady.operation, guest.uri, request, QUERY_MS, over.signal);
       if (answer.kind === 'done') bandwidthMiB = wanted;
     }
   }
@@ -187,16 +185,15 @@ async function switchOver(guest: Guest): Promise<boolean> {
 
 function describeEnd(end: MigrationEnd): string | undefined {
   if (end === 'none') return undefined;
-  return end === 'post-copy'
-    ? 'the guest is running on the target, and its memory is still being transferred'
-    : end.why;
+  if (end !== 'post-copy') return end.why;
+  return 'the guest is running on the target, and its memory is still being transferred';
 }
 
 /** Whether the target's libvirt responds on the URI that the migration uses. */
 export async function answers(
   guest: Guest,
   { uri }: Route,
-  limit: Millis = ANSWER_MS,
+  limit: Millis = QUERY_MS,
   cancel?: AbortSignal,
 ): Promise<boolean> {
   return (await callVirsh(guest.operation, uri, ['uri'], limit, cancel)).kind !== 'silent';
@@ -225,7 +222,7 @@ function watchJob(guest: Guest, route: Route, over: AbortSignal): JobWatch {
   async function pollProgress(): Promise<void> {
     while (!over.aborted) {
       await pause(clock, REPORT_MS, over);
-      const answer = await callVirsh(guest.operation, guest.uri, ['domjobinfo', guest.name], ANSWER_MS, over);
+      const answer = await callVirsh(guest.operation, guest.uri, ['domjobinfo', guest.name], QUERY_MS, over);
       if (answer.kind !== 'done' || answer.job === undefined) continue;
       const info = answer.job;
       // libvirt cancels the migration itself when it loses its connection to the target.

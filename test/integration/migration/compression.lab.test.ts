@@ -66,6 +66,15 @@ describe.skipIf(missing)('a migration over 1 Gbit/s', () => {
     expect(await sentShare('tunnel')).toBeGreaterThan(0.8);
   });
 
+  test('uses the second link if the first one refuses the memory', async () => {
+    const target = other(ownerOf('g1'));
+    const rule =
+      'type filter hook input priority 0; iifname eth0 tcp dport 49152-49215 reject with tcp reset;';
+    await hosts.shell(target, `nft 'table ip refuse { chain input { ${rule} }; }'`);
+    const result = await migrate('g1').finally(() => hosts.shell(target, 'nft delete table ip refuse'));
+    expect(result).toMatchObject({ code: 'SUCCESS' });
+  });
+
   test('can be canceled while the target receives nothing', async () => {
     const heal = await dropMigrationData(hosts.lab);
     const command = migrate('g1');
