@@ -1,6 +1,7 @@
 /** Compares a drain with serial runs of `virsh migrate --live`. Run this file directly to measure only this row. */
 import { libvirtUri } from '#test/lab/libvirt.ts';
 import { createMigrationHosts, type MigrationHosts, RESERVED_MIB } from '#test/lab/migration-hosts.ts';
+import { until } from '#test/lab/until.ts';
 import { options } from '../lib/args.ts';
 import { drain } from '../lib/guests.ts';
 import { progress, report } from '../lib/stats.ts';
@@ -10,6 +11,12 @@ const CASES = {
   fast: { contents: 'files', megabits: 10_000 },
   random: { contents: 'random', megabits: 1_000 },
 } as const;
+
+/**
+ * On a virtual machine, the first access to a page can cost as much CPU time as its compression. The guests' memory is
+ * therefore in files, which the target allocates before each measurement.
+ */
+const MEMORY = '/run/guest-memory';
 
 export interface DrainFigures {
   readonly seconds: number;
@@ -26,7 +33,7 @@ export interface DrainOptions {
   readonly cases?: readonly string[];
 }
 
-/** Rejects if a guest's memory changes, or if a guest reboots or runs twice. */
+/** Rejects if a guest's memory changes, or if a guest reboots. */
 export async function measureDrain({
   guests = 4,
   mib = 1024,
@@ -34,13 +41,13 @@ export async function measureDrain({
 }: DrainOptions = {}): Promise<Readonly<Record<string, { picket: DrainFigures; virsh: DrainFigures }>>> {
   const managed = Array.from({ length: guests }, (_, index) => `d${index + 1}`);
   const unmanaged = managed.map((name) => `v${name}`);
-  const plan = { home: 'n1', memory: RESERVED_MIB + mib + 1 };
+  const plan = { home: 'n1', memory: RESERVED_MIB + mib + 2, memoryDirectory: MEMORY, idle: true };
   const hosts = await createMigrationHosts(Object.fromEntries(managed.map((name) => [name, plan])));
   try {
     for (const name of unmanaged) {
       const guest = await hosts.libvirt.addGuest(name, plan);
       await hosts.shell('n1', `virsh create ${guest.xmlFile}`);
-      await guest.ticks();
+      await until(`the boot of ${name}`, async () => (await guest.console())[0]);
     }
     const all = [...managed, ...unmanaged];
     const checksums = async (node: string): Promise<string> =>
@@ -52,13 +59,23 @@ export async function measureDrain({
       await hosts.setSpeed(megabits);
       await Promise.all(all.map((name) => hosts.fill(from, name, contents, Math.floor(mib * 0.75))));
       const before = await checksums(from);
-      const virsh = await observe(hosts, from, to, async () => {
+      const move = async (names: readonly string[], work: () => Promise<number>): Promise<DrainFigures> => {
+        for (const name of names)
+          await hosts.shell(
+            to,
+            `dd if=/dev/zero of=${MEMORY}/${name} bs=1M count=${plan.memory}; chmod 666 ${MEMORY}/${name}`,
+          );
+        const figures = await hosts.watch.paused(() => observe(hosts, from, to, work));
+        await hosts.shell(from, `cd ${MEMORY}; rm ${names.join(' ')}`);
+        return figures;
+      };
+      const virsh = await move(unmanaged, async () => {
         const begin = performance.now();
         const uri = libvirtUri(hosts.lab.address(to, 'lan0'));
         for (const name of unmanaged) await hosts.shell(from, `virsh migrate --live ${name} ${uri}`);
         return performance.now() - begin;
       });
-      const picket = await observe(hosts, from, to, () => drain(hosts, from, managed));
+      const picket = await move(managed, () => drain(hosts, from, managed));
       if ((await checksums(to)) !== before) throw new Error(`the memory of a guest has changed (${label})`);
       results[label] = { picket, virsh };
       progress(`${label}: ${JSON.stringify(results[label])}`);

@@ -26,6 +26,7 @@ case $3 in
     # Read-only, or libvirt takes the file for a device that it can use.
     if [ -e /dev/kvm ]; then : >/run/no-kvm; mount --bind /run/no-kvm /dev/kvm; mount -o remount,bind,ro /dev/kvm; fi
     if [ -n "$root" ]; then
+      mkdir /run/guest-memory && mount -t tmpfs -o huge=always,size=90% tmpfs /run/guest-memory
       for path in /dev /proc /sys /run /etc/libvirt /var/{lib,log,cache}/libvirt "$lab"; do
         mkdir -p "$root$path" && mount --rbind "$path" "$root$path"
       done

@@ -21,6 +21,8 @@ export interface GuestOptions {
   readonly memory?: number;
   /** QEMU allocates all memory when it starts, in transparent huge pages or in pages of 4 KiB. */
   readonly pages?: keyof typeof MEMORY_BACKING;
+  /** The memory is the file NAME in this directory of each host. Before a migration, the target's file must be zeroed. */
+  readonly memoryDirectory?: string;
 }
 
 const MEMORY_BACKING = {
@@ -68,7 +70,7 @@ export function guestUuid(name: string): string {
 export function domainXml(
   name: string,
   { disk, console, isFile = false }: GuestFiles,
-  { fill = 0, memory = 4, pages, pty, bridge }: GuestOptions,
+  { fill = 0, memory = 4, pages, pty, bridge, memoryDirectory }: GuestOptions,
 ): string {
   return `<domain type='qemu'>
   <name>${name}</name>
@@ -90,9 +92,17 @@ export function domainXml(
       <target dev='vda' bus='virtio'/>
     </disk>
     <serial ${pty ? `type='pty'><log file` : `type='file'><source path`}='${console}' append='on'/></serial>${bridge === undefined ? '' : interfaceXml(name, bridge)}
-  </devices>
+  </devices>${memoryDirectory === undefined ? '' : memoryFileXml(`${memoryDirectory}/${name}`, fill + memory)}
 </domain>
 `;
+}
+
+function memoryFileXml(path: string, mib: number): string {
+  const backend = `memory-backend-file,id=file,size=${mib}M,mem-path=${path},share=on`;
+  const values = ['-object', backend, '-machine', 'memory-backend=file'].map(
+    (one) => `<qemu:arg value='${one}'/>`,
+  );
+  return `<qemu:commandline xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>${values.join('')}</qemu:commandline>`;
 }
 
 function interfaceXml(name: string, bridge: string): string {
