@@ -21,7 +21,7 @@ export interface BackupPaths {
   readonly record: string;
   /** picketd writes the cause to this file to cancel the backup. */
   readonly cancel: string;
-  /** Describes the dirty bitmaps of incremental backups. Without this file, the next backup is a full one. */
+  /** Describes the dirty bitmaps of incremental backups. Without this file, the next backup does not use them. */
   readonly tracking: string;
 }
 

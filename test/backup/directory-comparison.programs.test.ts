@@ -1,14 +1,40 @@
 /** Comparisons with a parent that fails. directory-chains.programs.test.ts covers their results. */
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { hash } from 'node:crypto';
+import {
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
+import { type Decision, planIncrement } from '#src/admin/backup/capture/capture.ts';
 import { DEFINITION_FILE } from '#src/admin/backup/manifest.ts';
 import { openStore } from '#src/admin/backup/open.ts';
-import { type Transfer, UnusableParent } from '#src/admin/backup/store.ts';
+import type { Tracking } from '#src/admin/backup/source/protocol.ts';
+import {
+  type BackupStore,
+  type BackupSummary,
+  type Transfer,
+  UnusableParent,
+} from '#src/admin/backup/store.ts';
 import { MIB } from '#src/admin/storage/values.ts';
 import { must } from '#test/lab/run.ts';
 import { backUp, DEFINITION, DESCRIPTION, exportDisk, scratchDirectory, writeDisk } from './fixtures.ts';
 
 const LATER = { ...DESCRIPTION, time: '2026-02-01T02:00:00.000Z', tracking: { id: 'b', sequence: 1 } };
+
+const RESTARTED: Tracking = { state: 'started', reason: 'restarted' };
+
+async function nextDecision(store: BackupStore, tracking: Tracking): Promise<Decision> {
+  const writer = await store.begin('web0', DESCRIPTION.cluster);
+  const basis = await writer.increments?.findBasis(DESCRIPTION, 100).finally(writer.discard);
+  const disks = basis?.parent?.manifest.disks ?? [];
+  const time = '2026-03-01T02:00:00.000Z';
+  return planIncrement(basis).decide({ ...DESCRIPTION, time, disks, files: [], warnings: [], tracking });
+}
 
 /** The first disk has been compared. The test continues with the second. */
 async function setUp() {
@@ -81,3 +107,61 @@ test.each(['interrupted', 'cannot read the changes'])(
     expect(readdirSync(`${parent}/..`).filter((name) => name.startsWith('incomplete'))).toEqual([]);
   },
 );
+
+test('a comparison that has not finished is not repeated, because it may fail every time', async () => {
+  const { store, writer, vdb, compare } = await setUp();
+  await expect(compare({ signal: AbortSignal.abort(new Error('no scratch space')) })).rejects.toThrow();
+  await writer.discard();
+  await backUp(store, [vdb], { time: LATER.time });
+  expect((await nextDecision(store, RESTARTED)).fullReason).toMatch(/did not finish/);
+  expect((await nextDecision(store, { state: 'continued' })).parent).toBeDefined();
+  await backUp(store, [vdb], LATER);
+  expect((await nextDecision(store, RESTARTED)).comparisonReason).toBe('restarted');
+});
+
+test('a chain with far more than the data of a sparse disk continues only with bitmaps', async () => {
+  const store = openStore(scratchDirectory());
+  const vda = await exportDisk(writeDisk(`${scratchDirectory()}/vda`, 32 * 1024 * MIB, MIB));
+  const parent = await backUp(store, [vda], { tracking: { id: 'a', sequence: 0 } });
+  const writer = await store.begin('web0', DESCRIPTION.cluster);
+  onTestFinished(writer.discard);
+  await writer.addFile('definition', DEFINITION_FILE, DEFINITION);
+  await writer.increments?.addChanges(vda, parent);
+  const increment = await writer.commit(LATER);
+  expect((await nextDecision(store, RESTARTED)).comparisonReason).toBe('restarted');
+  // The decision does not read the images, so a hole can replace the changes of many days.
+  truncateSync(`${increment.source}/vda.qcow2`, 8 * 1024 * MIB);
+  acceptImage(increment);
+  expect((await nextDecision(store, RESTARTED)).fullReason).toMatch(/too large/);
+  expect((await nextDecision(store, { state: 'continued' })).parent).toBeDefined();
+});
+
+test('a cluster that has become zeros hides a cluster that an operator has compressed', async () => {
+  const [home, store] = [scratchDirectory(), openStore(scratchDirectory())];
+  const path = `${home}/vda`;
+  writeFileSync(path, Array.from({ length: MIB / 8 }, (_, index) => String(index).padEnd(8)).join(''));
+  const vda = await exportDisk(path);
+  const full = await backUp(store, [vda], { tracking: { id: 'a', sequence: 0 } });
+  const image = `${full.source}/vda.qcow2`;
+  await must(['qemu-img', 'convert', '-c', '-f', 'raw', '-O', 'qcow2', path, image]);
+  const parent = acceptImage(full, hash('sha256', readFileSync(image)));
+  const writer = await store.begin('web0', DESCRIPTION.cluster);
+  onTestFinished(writer.discard);
+  await writer.addFile('definition', DEFINITION_FILE, DEFINITION);
+  const zeros = writeDisk(`${home}/zeros`, MIB);
+  await writer.increments?.addChanges(await exportDisk(zeros), parent);
+  const { source } = await writer.commit(LATER);
+  await must(['qemu-img', 'compare', '-F', 'raw', `${source}/vda.qcow2`, zeros]);
+});
+
+/** Edits the manifest, so that it describes the changed image of its only disk. */
+function acceptImage({ source, manifest: original }: BackupSummary, sha256?: string): BackupSummary {
+  const disks = original.disks.map((disk) => {
+    const { size, mtime } = statSync(`${source}/${disk.name}`);
+    return { ...disk, size, sha256: sha256 ?? disk.sha256, modified: mtime.toISOString() };
+  });
+  const manifest = { ...original, disks };
+  writeFileSync(`${source}/manifest.json`, JSON.stringify(manifest));
+  rmSync(`${source}/SHA256SUMS`);
+  return { source, manifest };
+}

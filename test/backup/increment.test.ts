@@ -21,9 +21,7 @@ const EXPORT: Export = {
 const CONTINUED = { tracking: { state: 'continued' } } as const;
 
 const STARTED = { tracking: { state: 'started', reason: 'restarted' } } as const;
-const SIZE = disks.reduce((sum, { virtualSize }) => sum + virtualSize, 0);
-const plan = (chainBytes = SIZE) =>
-  planIncrement({ sequence: 1, parent: { source: '', manifest }, chainBytes });
+const plan = () => planIncrement({ sequence: 1, parent: { source: '', manifest } });
 
 test.each<[Partial<Export>, string]>([
   [{ ...CONTINUED, uuid: 'other' }, 'another UUID'],
@@ -46,12 +44,6 @@ test.each<[Partial<Export>, string, boolean]>([
   const { parent, comparisonReason, tracking } = decide({ ...EXPORT, ...changes });
   expect([parent?.manifest, comparisonReason]).toEqual([manifest, expect.stringContaining(reason)]);
   expect(tracking?.id === request?.id).toBe(hasBitmaps);
-});
-
-test('a chain of more than twice the size of the disks continues only with bitmaps', () => {
-  const { decide } = plan(2 * SIZE + 1);
-  expect(decide({ ...EXPORT, ...STARTED }).fullReason).toContain('too large');
-  expect(decide({ ...EXPORT, ...CONTINUED }).parent).toBeDefined();
 });
 
 test.each([

@@ -71,9 +71,12 @@ export interface BackupSummary {
   readonly manifest: Manifest;
 }
 
-/** The sequence number of the next backup, and either its possible parent or the reason for a full backup. */
+/**
+ * The sequence number of the next backup, and either its possible parent or the reason for a full backup.
+ * `comparisonObstacle` is the reason why the chain can continue only with bitmaps.
+ */
 export type Basis = { readonly sequence: number } & (
-  | { readonly parent: BackupSummary; readonly chainBytes: number }
+  | { readonly parent: BackupSummary; readonly comparisonObstacle?: string | undefined }
   | { readonly parent?: undefined; readonly reason: string }
 );
 

@@ -14,7 +14,7 @@ import { writeDisk } from '#test/backup/fixtures.ts';
 import { assembleGuest, guestDisk } from '#test/lab/guest/guest.ts';
 import { addDisk } from '#test/lab/libvirt.ts';
 import { must } from '#test/lab/run.ts';
-import { ifThorough, thorough } from '#test/runner/full-length.ts';
+import { ifThorough } from '#test/runner/full-length.ts';
 import {
   backUp,
   expectReleased,
@@ -135,9 +135,6 @@ async function save(reason?: Reason, retention = '--keep 3'): Promise<void> {
   // The guest's turn comes once in a full run. It is repeated if that backup is deleted.
   if (result.fullReason?.includes('periodic')) expect(++periodic).toBeLessThanOrEqual(2);
   else if (reason && 'full' in reason) expect(result.fullReason).toMatch(reason.full);
-  // A long run fills the chain with more than twice the size of the small disks.
-  else if (thorough && reason && result.fullReason?.includes('too large'))
-    expect(result.fullReason).toMatch(reason.compared);
   else {
     expect(result).toMatchObject({ parent: newest });
     expect(result.comparisonReason).toEqual(reason && expect.stringMatching(reason.compared));
@@ -234,7 +231,7 @@ const EVENTS = {
     ]);
     const damaged = newest;
     await migrate();
-    await save({ full: /does not match its checksum|too large/ }, '');
+    await save({ full: /does not match its checksum/ }, '');
     await must(['sh', '-ec', `cp -p ${good} ${image}; rm -f ${damaged}/damaged`]);
     return undefined;
   },

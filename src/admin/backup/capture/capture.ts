@@ -339,10 +339,9 @@ export function planIncrement(basis: Basis | undefined): IncrementPlan {
       const fullReason = mismatch(basis.parent.manifest, exported);
       if (fullReason !== undefined) return { tracking, fullReason };
       if (found.state === 'continued') return { tracking, parent: basis.parent };
-      // A comparison reads the whole chain. A full backup writes the disks once, and reads them back once.
-      return basis.chainBytes > 2 * sizeOf(exported.disks)
-        ? { tracking, fullReason: `${found.reason}, and the chain is too large for a comparison` }
-        : { tracking, parent: basis.parent, comparisonReason: found.reason };
+      return basis.comparisonObstacle === undefined
+        ? { tracking, parent: basis.parent, comparisonReason: found.reason }
+        : { tracking, fullReason: `${found.reason}, and ${basis.comparisonObstacle}` };
     },
   };
 }

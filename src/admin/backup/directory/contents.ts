@@ -17,6 +17,8 @@ import { markingDamage } from './verification.ts';
 /** Each image of the chain has two such buffers. */
 const CHUNK_BYTES = 16 * CLUSTER;
 const POSITION_MASK = 0x00ff_ffff_ffff_fe00n;
+/** Picket does not compress images, but an operator may have. The other bits of such an entry have another meaning. */
+const COMPRESSED = 1n << 62n;
 
 /** The result is valid until the next call. It may be incomplete, and then differs from every cluster. */
 type ReadCluster = () => Promise<Buffer>;
@@ -124,7 +126,8 @@ async function openImage(
       ) {
         const entry = l2.readBigUInt64BE(at);
         const position = Number(entry & POSITION_MASK);
-        if ((entry & READS_AS_ZEROS) !== 0n) clusters.delete(offset);
+        if ((entry & COMPRESSED) !== 0n) clusters.set(offset, async () => Buffer.alloc(0));
+        else if ((entry & READS_AS_ZEROS) !== 0n) clusters.delete(offset);
         else if (position !== 0) clusters.set(offset, () => readForward(position));
       }
     },

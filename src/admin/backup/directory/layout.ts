@@ -6,6 +6,8 @@ import { errorCode, hostError } from '#src/host/host-error.ts';
 
 export const INCOMPLETE = 'incomplete-';
 export const LOCK_FILE = '.lock';
+/** This file is in a guest's directory from the start of a comparison until a backup can be the next parent. */
+export const COMPARING_FILE = '.comparing';
 /** An operator creates this file in a backup to pin it. */
 export const KEEP_FILE = 'keep';
 /** A failed verification creates this file in a member of a chain. */

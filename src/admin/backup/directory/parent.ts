@@ -7,8 +7,12 @@ import { fail } from '../../storage/node.ts';
 import type { Description } from '../manifest.ts';
 import type { BackupSummary, Basis } from '../store.ts';
 import { type Chain, openChain, siblingsIn } from './chain.ts';
-import { BACKUP_NAME } from './layout.ts';
+import { exists } from './files.ts';
+import { BACKUP_NAME, COMPARING_FILE } from './layout.ts';
 import { requireUnmarked } from './verification.ts';
+
+/** Reading this much takes only seconds, so it is no reason to end the chain of a small guest. */
+const NEGLIGIBLE_BYTES = 2 ** 30;
 
 export async function findBasis(
   directory: string,
@@ -28,15 +32,26 @@ export async function findBasis(
   const sequence = parent.sequence + 1;
   try {
     const chain = await requireExtensible(parent);
-    const chainBytes = chain
-      .flatMap(({ manifest }) => manifest.disks)
-      .reduce((sum, { size }) => sum + size, 0);
     return isFullDue(parent.manifest.guest, sequence, chain.length - 1, count)
       ? { sequence, reason: 'the periodic full backup is due' }
-      : { sequence, parent, chainBytes };
+      : { sequence, parent, comparisonObstacle: await comparisonObstacle(directory, chain) };
   } catch (error) {
     return { sequence, reason: errorMessage(error) };
   }
+}
+
+/**
+ * A comparison can fail where a full backup succeeds, because it holds the guest's scratch space while it reads the whole
+ * chain. A failure does not advance the sequence number, so the periodic full backup would never end such failures.
+ */
+async function comparisonObstacle(directory: string, chain: Chain): Promise<string | undefined> {
+  if (await exists(join(directory, COMPARING_FILE))) return 'the previous comparison did not finish';
+  const sizes = chain.map(({ manifest }) => manifest.disks.reduce((sum, { size }) => sum + size, 0));
+  // A full backup writes the data once, and reads it back once. The size of a sparse disk can be far above its data.
+  const limit = 2 * (sizes.at(-1) ?? 0) + NEGLIGIBLE_BYTES;
+  return sizes.reduce((sum, size) => sum + size) > limit
+    ? 'the chain is too large for a comparison'
+    : undefined;
 }
 
 /**

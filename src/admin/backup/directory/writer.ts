@@ -2,7 +2,7 @@
  * Writes backups to a directory. A backup gets its final name by an atomic rename once it is durable, so an interruption
  * leaves only an `incomplete-*` directory, which the guest's next backup removes.
  */
-import { type FileHandle, mkdir, mkdtemp, open, rename, rm } from 'node:fs/promises';
+import { type FileHandle, mkdir, mkdtemp, open, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { HostError } from '#src/base/ports.ts';
 import { createClock } from '#src/host/clock.ts';
@@ -33,7 +33,7 @@ import { openChain, referenceTo } from './chain.ts';
 import { copyChanges } from './changes.ts';
 import { type Contents, withContents } from './contents.ts';
 import { convert, qcow2Problem, sha256OfFile, syncPath } from './images.ts';
-import { backingPath, backupName, guestDirectory, INCOMPLETE, namesIn } from './layout.ts';
+import { backingPath, backupName, COMPARING_FILE, guestDirectory, INCOMPLETE, namesIn } from './layout.ts';
 import { tryLock } from './lock.ts';
 import { findBasis } from './parent.ts';
 import { listDirectory } from './reader.ts';
@@ -119,6 +119,7 @@ function createWriter(
   partial: string,
   discard: () => Promise<void>,
 ): BackupWriter {
+  const comparing = join(dirname(partial), COMPARING_FILE);
   const files: StateFile[] = [];
   let basedOn: ParentReference | undefined;
   let config: Manifest['config'];
@@ -160,6 +161,9 @@ function createWriter(
     basedOn = referenceTo(parent);
     const backing = backingPath(basedOn.name, name);
     await using file = await open(join(partial, name), 'wx', 0o600);
+    // The file is created in advance, because a stalled worker is killed. It already exists for the second disk.
+    if (disk.bitmap === undefined)
+      await writeFile(comparing, '', { flag: 'wx', mode: 0o600 }).catch(() => {});
     const amounts = await keepingReserve(createClock(), directory, transfer.signal, (signal) => {
       const copy = (earlier?: Contents) => copyChanges(disk, file, backing, { ...transfer, signal }, earlier);
       return disk.bitmap === undefined ? withContents(parent, target, signal, copy) : copy();
@@ -211,6 +215,7 @@ function createWriter(
     while (taken.includes(backupName(manifest.time, count))) count++;
     const source = join(parent, backupName(manifest.time, count));
     await rename(partial, source);
+    if (manifest.tracking !== undefined) await rm(comparing).catch(() => {});
     await syncPath(parent);
     await syncPath(directory);
     return source;
