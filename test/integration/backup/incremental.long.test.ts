@@ -272,16 +272,19 @@ async function runEvents(events: readonly (() => Promise<Reason | undefined>)[])
   }
 }
 
-always(
-  'every remaining backup is exact after a kill, a migration, a restart, damage and the retention',
-  async () => {
-    await save({ full: /no backup/ });
-    const first = newest;
-    await runEvents([EVENTS.killHelper, migrate, EVENTS.backUpStopped, EVENTS.decay, async () => undefined]);
-    expect(existsSync(first)).toBe(false);
-    expect(periodic).toBe(0);
-  },
-);
+let first = '';
+
+always('every remaining backup is exact after a kill and a migration', async () => {
+  await save({ full: /no backup/ });
+  first = newest;
+  await runEvents([EVENTS.killHelper, migrate]);
+});
+
+always('so it is after a restart, damage and the retention', async () => {
+  await runEvents([EVENTS.backUpStopped, EVENTS.decay, async () => undefined]);
+  expect(existsSync(first)).toBe(false);
+  expect(periodic).toBe(0);
+});
 
 for (const seed of [SEED + 1, SEED + 2])
   labTest(`so it is after all events in the order of seed ${seed}`, { timeout: 900_000 }, async () => {
