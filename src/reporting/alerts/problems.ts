@@ -39,7 +39,6 @@ const LOCAL_WAITS = [
   'quorum.lost',
   'fence.loop-suspected',
   'fence.delayed',
-  'fence.failed',
   'leave.blocked',
   'leave.postponed',
 ] as const;
