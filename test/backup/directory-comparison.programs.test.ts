@@ -30,7 +30,8 @@ const RESTARTED: Tracking = { state: 'started', reason: 'restarted' };
 
 async function nextDecision(store: BackupStore, tracking: Tracking): Promise<Decision> {
   const writer = await store.begin('web0', DESCRIPTION.cluster);
-  const basis = await writer.increments?.findBasis(DESCRIPTION, 100).finally(writer.discard);
+  const basis = await writer.increments?.findBasis(DESCRIPTION, 100);
+  await writer.discard();
   const disks = basis?.parent?.manifest.disks ?? [];
   const time = '2026-03-01T02:00:00.000Z';
   return planIncrement(basis).decide({ ...DESCRIPTION, time, disks, files: [], warnings: [], tracking });
