@@ -45,9 +45,13 @@ export function cutMigrationAt(lab: Lab, phase: MigrationPhase): Promise<Migrati
   );
 }
 
-/** Drops only the large packets of the memory stream, on every network. Resolves with the function that ends the fault. */
-export async function dropMigrationData(lab: Pick<Lab, 'directory'>): Promise<MigrationCut['heal']> {
-  return (await filter(lab, `${PHASES.memory} drop`)).heal;
+/**
+ * Drops only the large packets of the memory stream, on every network, after the first `mib` have passed. Resolves with
+ * the function that ends the fault.
+ */
+export async function dropMigrationData(lab: Pick<Lab, 'directory'>, mib = 0): Promise<MigrationCut['heal']> {
+  const quota = mib > 0 ? `quota over ${mib} mbytes` : '';
+  return (await filter(lab, `${PHASES.memory} ${quota} drop`)).heal;
 }
 
 async function filter(lab: Pick<Lab, 'directory'>, rules: string): Promise<MigrationCut> {

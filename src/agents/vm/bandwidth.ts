@@ -33,7 +33,8 @@ export function createBandwidthShares(): ShareBandwidth {
     const budget = host ? await migrationBudget(ports, host) : undefined;
     return {
       budget,
-      limit: (reserve) => budget && Math.max(1, Math.floor(budget / migrations) - reserve),
+      limit: (reserve) =>
+        budget === undefined ? undefined : Math.max(1, Math.floor(budget / migrations) - reserve),
       [Symbol.dispose]() {
         migrations -= 1;
       },

@@ -106,7 +106,8 @@ async function withBlockedPort(
   end: JobEnd,
 ): Promise<OperationResult> {
   const result = resultOf(end);
-  if (result.ok || end.hasSent || guest.cancelled() || data === undefined || blockedPort === undefined)
+  const wasConnected = end.hasSent || end.hasStalled === true;
+  if (result.ok || wasConnected || guest.cancelled() || data === undefined || blockedPort === undefined)
     return result;
   const limit = Math.min(PORT_TEST_MS, guest.left() / 2);
   const blocked = await waitAtMost(guest.operation.ports.clock, limit, blockedPort(data));

@@ -6,6 +6,7 @@ import { type Answer, callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
 import type { BandwidthShare, ShareBandwidth } from './bandwidth.ts';
 import { completeCancellation, mayCompress, OVERSHOOT_MIB } from './compression.ts';
 import { endMigration, isInPostCopy, type MigrationEnd, uncancelled } from './end-migration.ts';
+import { type StreamWatch, watchStream } from './frozen-guest.ts';
 import type { Guest } from './guest.ts';
 import { jobText, percentOf } from './job-info.ts';
 import { migrateArguments, type Route } from './migrate-command.ts';
@@ -30,6 +31,7 @@ const SWITCH_MS: Millis = 30_000;
 const SWITCH_RETRY_MS: Millis = 200;
 /** The default limit with a driver that reports no progress, and so hides a stall. */
 const UNOBSERVED_MS: Millis = 11 * 60_000;
+const LACKS_ZSTD = /'migrate-set-parameters': .*'zstd'/;
 const CANCELED = 'the migration was canceled';
 const NOT_STARTED: Answer = { kind: 'silent', message: CANCELED, missing: false, late: false };
 
@@ -41,6 +43,8 @@ export interface JobEnd {
   readonly goesOn?: string | undefined;
   /** Whether any memory was sent to the target. */
   readonly hasSent: boolean;
+  /** The memory stream stalled after it was connected, possibly before libvirt reported any progress. */
+  readonly hasStalled?: boolean | undefined;
   /** The migration was canceled because it reached its time limit or does not converge. */
   readonly tooSlow?: boolean;
 }
@@ -64,7 +68,7 @@ export async function runMigration(
   if (!settings.tunnelled && (await mayCompress(guest, route.uri, share?.budget))) {
     const end = await runJob(guest, route, { ...settings, compressed: true }, progress, share);
     // A QEMU that was built without zstd refuses the parameter before the transfer begins.
-    if (end.answer.kind !== 'refused' || !end.answer.stderr.includes("'zstd'")) return end;
+    if (end.answer.kind !== 'refused' || end.hasSent || !LACKS_ZSTD.test(end.answer.stderr)) return end;
   }
   return await runJob(guest, route, settings, progress, share);
 }
@@ -96,6 +100,10 @@ async function runJob(
   const job = callVirsh(steady.operation, guest.uri, args, Math.min(guest.left(), longest), giveUp.signal);
   void job.then(() => over.abort());
   const watch = watchJob(steady, route, over.signal);
+  const isDirect = guest.driver.hasMonitor && !settings.postcopy && !settings.tunnelled;
+  const stream: Partial<StreamWatch> = isDirect ? watchStream(steady, over.signal) : {};
+  const checkNetwork = `Check the network and libvirt on both hosts (${route.data ?? route.uri})`;
+  const sent = () => ({ hasSent: watch.hasSent, hasStalled: stream.hasStalled });
   /** The guest runs on the target, so the migration cannot be undone. */
   let switched = false;
 
@@ -109,8 +117,7 @@ async function runJob(
     if (switched) return undefined;
     if (watch.silence() !== undefined) return watch.silence();
     const stalled = stall();
-    if (stalled?.kind === 'transfer')
-      return `${stalled.message}. Check the network and libvirt on both hosts (${route.data ?? route.uri})`;
+    if (stalled?.kind === 'transfer') return `${stalled.message}. ${checkNetwork}`;
     if (stalled !== undefined) return `${stalled.message}. ${remedies(settings, bandwidthMiB)}`;
     if (clock.now() - begun < limit) return undefined;
     if (settings.postcopy) return `the migration did not switch to post-copy within ${durationText(limit)}`;
@@ -144,7 +151,7 @@ async function runJob(
       if (!switched || cancel.aborted) {
         if (how === 'none') await pause(clock, EXIT_WAIT_MS, over.signal);
         giveUp.abort();
-        const end = { answer: await job, ended, goesOn: describeEnd(how), hasSent: watch.hasSent };
+        const end = { answer: await job, ended, goesOn: describeEnd(how), ...sent() };
         return { ...end, tooSlow: tooSlow && !cancel.aborted };
       }
     }
@@ -161,8 +168,14 @@ async function runJob(
     await pause(clock, settings.postcopy && !switched ? SWITCH_RETRY_MS : REPORT_MS, AbortSignal.any(wakes));
   }
   const answer = await job;
+  if (stream.hasAborted === true && answer.kind === 'refused')
+    return {
+      answer,
+      ended: `the migration stalled and froze the guest, so it was aborted. ${checkNetwork}`,
+      ...sent(),
+    };
   const follows = switched && answer.kind === 'silent';
-  return { answer, goesOn: follows ? describeEnd('post-copy') : undefined, hasSent: watch.hasSent };
+  return { answer, goesOn: follows ? describeEnd('post-copy') : undefined, ...sent() };
 }
 
 /** The settings that help a guest that changes its memory faster than it can be transferred. */

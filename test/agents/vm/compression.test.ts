@@ -81,10 +81,11 @@ it('repeats a migration without compression only if QEMU lacks zstd', async () =
     result: { ok: true },
     attempts: [COMPRESSED, PLAIN],
   });
-  expect(await migrate({ script: { migrate: [{ error: 'client socket is closed' }, ''] } })).toMatchObject({
-    result: { ok: false },
-    attempts: [COMPRESSED],
-  });
+  for (const other of ['client socket is closed', "operation failed: domain 'zstd' is not running"])
+    expect(await migrate({ script: { migrate: [{ error: other }, ''] } })).toMatchObject({
+      result: { ok: false },
+      attempts: [COMPRESSED],
+    });
 });
 
 it('does not begin a migration that was canceled during the query of the versions', async () => {
