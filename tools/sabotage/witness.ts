@@ -25,6 +25,14 @@ export const WITNESS: readonly Sabotage[] = [
     scenario: 'third-node-misses-the-end-of-independence',
   },
   {
+    name: 'inherits-independence',
+    what: 'A voter that has lost its ledger becomes independent from the outdated ledger of a node without a vote.',
+    rules: ['S1', 'S2'],
+    patches: [{ file: 'cluster/ledger/witness-role.ts', find: 'voters.some(remembers)', replace: 'voters.length > 0' }],
+    seeds: 0,
+    scenario: 'third-node-restores-no-independence',
+  },
+  {
     name: 'departure-frees-disk',
     what: 'DRBD resumes without a peer that has left, before that peer has taken its copy down or must have been reset.',
     rules: ['S6'],

@@ -54,7 +54,13 @@ import { wasShutDownWithCluster, withCurrentShutdown } from './shutdown-record.t
 import { UPGRADED_KEY, upgradedNodes } from './upgrade.ts';
 import { votesOf } from './votes.ts';
 import { fencesItself, WATCHDOG } from './watchdog-terms.ts';
-import { dependsOnWitness, isWitnessedPair, WITNESS_ROLE_KEY, withNextVote } from './witness-role.ts';
+import {
+  dependsOnWitness,
+  isWitnessedPair,
+  WITNESS_ROLE_KEY,
+  withNextVote,
+  withoutInheritedRole,
+} from './witness-role.ts';
 
 /** The reason for fencing a node that is still responding. */
 export interface WhyFenced {
@@ -114,7 +120,8 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
   const nodes = given.config.nodes.map(({ id }) => id);
   const combined = withHighestConfig(mergeWithDirectives(proposal, nodes), proposal.acceptances);
   const repaired = withRepairs({ ledger: combined, members: proposal.members, configured: nodes });
-  const base = withCurrentShutdown(repaired, proposal);
+  const voters = proposal.acceptances.filter(({ member }) => partnerOf(given.config.nodes, member.id));
+  const base = withoutInheritedRole(withCurrentShutdown(repaired, proposal), voters, proposal.members);
   const input: Merge = {
     ...proposal,
     startUp,
@@ -140,7 +147,6 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
     if (nodeRecord(base, id).standing === 'left' && base.has(WATCHDOG.key(id)))
       changes.set(WATCHDOG.key(id), null);
   if (upgraded) changes.set(UPGRADED_KEY, upgraded);
-  const voters = input.acceptances.filter(({ member }) => partnerOf(config.nodes, member.id) !== undefined);
   const role = isWitnessedPair(config) ? withNextVote(input.epoch, voters) : undefined;
   if (role !== undefined) changes.set(WITNESS_ROLE_KEY, role);
   for (const [key, record] of fences(input, context, base)) changes.set(key, record);

@@ -179,6 +179,29 @@ export function withNextVote(
   return optional && lastVote && !independent && isConfirmed ? { ...role, nextVote } : undefined;
 }
 
+/**
+ * Removes the permissions that a view would get only from a node without a vote. That node may have missed their withdrawal,
+ * and a voter that has lost its ledger cannot contradict it. `agreed` is removed too, so that the same applies to later
+ * views until both voters meet. The stamp is kept, so that a later record of the absent voter overrides the result.
+ */
+export function withoutInheritedRole(
+  merged: Ledger,
+  voters: readonly { readonly ledger: Ledger }[],
+  members: readonly Member[],
+): Ledger {
+  const [record, role] = [merged.get(WITNESS_ROLE_KEY), witnessRole(merged)];
+  const remembers = ({ ledger }: (typeof voters)[number]): boolean => {
+    const own = witnessRole(ledger);
+    return ledger.has(WITNESS_ROLE_KEY) && (own.agreed || !own.optional || sameJson(own, role));
+  };
+  if (record === undefined || !role.optional || isRoleInvalid(merged)) return merged;
+  if (voters.length === 0 || voters.some(remembers)) return merged;
+  const { agreed: _, lastVote: _last, nextVote: _next, confirmedIn: _in, independent = [], ...rest } = role;
+  const absent = independent.filter((boot) => !members.some(({ incarnation }) => incarnation.boot === boot));
+  const value: WitnessRole = { ...rest, ...(absent.length > 0 && { independent: absent }) };
+  return new Map(merged).set(WITNESS_ROLE_KEY, { ...record, value });
+}
+
 /** Whether the peer may have waived the witness before this boot, and this node has not ruled that out yet. */
 export function mayBeWaived({ waivable, confirmedIn = [] }: WitnessRole, boot: string): boolean {
   return waivable === true && !confirmedIn.includes(boot);

@@ -12,6 +12,7 @@ import {
   votesWithout,
   type WitnessRole,
   withNextVote,
+  withoutInheritedRole,
   witnessRole,
 } from '#src/cluster/ledger/witness-role.ts';
 import type { Ledger, NodeStanding } from '#src/membership/types.ts';
@@ -124,4 +125,26 @@ test.each([
     isBound,
     !isBound,
   ]);
+});
+
+const OUTDATED: WitnessRole = {
+  ...VOTED,
+  agreed: true,
+  confirmedIn: [boot(2)],
+  independent: [boot(1), boot(2)],
+};
+const REDUCED: WitnessRole = { optional: true, independent: [boot(1)] };
+
+test.each<[string, voters: readonly Ledger[], WitnessRole]>([
+  ['the voter has lost its ledger', [ledgerOf()], REDUCED],
+  ['the voter has only joined another node without a vote since that loss', [ledger(REDUCED)], REDUCED],
+  ['the voter has an earlier record', [ledger(INDEPENDENT)], OUTDATED],
+  ['the voter required the witness', [ledger({ lastVote: epoch(1) })], OUTDATED],
+  ['the other voter has its ledger', [ledgerOf(), ledger(OUTDATED)], OUTDATED],
+  ['no voter is present', [], OUTDATED],
+])('the role that a view takes from a node without a vote if %s', (_, ledgers, expected) => {
+  const merged = ledger(OUTDATED);
+  const voters = ledgers.map((one) => ({ ledger: one }));
+  const result = withoutInheritedRole(merged, voters, [{ id: 2, incarnation: incarnation(2) }]);
+  expect(result.get('witness-role')).toEqual({ ...merged.get('witness-role'), value: expected });
 });
