@@ -44,9 +44,10 @@ export interface DrbdClaiming {
 }
 
 const REPEAT_MS: Millis = 1_000;
-const LOST = 'DRBD lost its connection to the node, and I/O is suspended until the node is off';
-const YIELDED = 'it has lost its DRBD connection, and requested a fence so that its services can fail over';
-const HUNG = 'its data disk hangs, and it requested a fence so that its services can fail over';
+// These reasons are in the past tense, because status shows them for a day as the cause of the last failover.
+const LOST = 'DRBD lost its connection to the node, and suspended I/O to wait for a fence';
+const YIELDED = 'it lost its DRBD connection, and requested a fence so that its services could fail over';
+const HUNG = 'its data disk hung, and it requested a fence so that its services could fail over';
 /** How long a node that could not be fenced is left alone, so that it can rejoin and settle the loss from its side. */
 const SPARE_MS: Millis = 60_000;
 

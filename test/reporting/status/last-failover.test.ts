@@ -16,6 +16,9 @@ import {
   statusOf,
 } from '#test/cluster/support/cluster.ts';
 import { epoch, ledgerOf, record } from '#test/membership/support/samples.ts';
+import { AS_IN_THE_GUIDE } from '#test/simulator/pair/config.ts';
+import { repairDataDisk } from '#test/simulator/pair/faults.ts';
+import { createPair } from '#test/simulator/pair/pair.ts';
 
 /** Time of the last heartbeat. */
 const T = 1_800_000_000_000;
@@ -309,4 +312,18 @@ test('a start that is still in progress when the fenced node rejoins belongs to 
     [9_110, 'service.started', db],
   ];
   expect(after(interrupted)).toEqual(WHOLE);
+});
+
+test('both nodes report a disk that hung in the past tense', async () => {
+  const pair = createPair({ ...AS_IN_THE_GUIDE, guests: 2 }, 1);
+  const { world } = pair;
+  await pair.start();
+  world.drbd.disks.setSpeed(1, 'hangs');
+  await pair.until('the failover', () => statusOf(world, 2).lastFailover?.start != null, 300_000);
+  repairDataDisk(pair, 1);
+  await pair.run(300_000);
+  for (const node of [1, 2])
+    expect(failoverLine(statusOf(world, node))).toContain(
+      'its data disk hung, and it requested a fence so that its services could fail over',
+    );
 });
