@@ -684,7 +684,7 @@ export const WARNINGS = {
   'network.unknown': {
     area: 'guests',
     title: ({ node }) => `Cannot list the network interfaces of ${node}`,
-    impact: () => 'a lost uplink or carrier is not detected',
+    impact: () => 'a lost uplink, carrier or bond member is not detected',
     render: ({ node }: Named<'node'>) => ({
       remedies: [
         advise`verify that iproute2 is installed, and that this command works on ${node}: ${run(node, 'ip', '-json', '-details', 'address')}`,

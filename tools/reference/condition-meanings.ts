@@ -134,7 +134,7 @@ export const MEANINGS: Readonly<Record<Code | StateCode, string>> = {
   'migration.unreachable': 'A node cannot reach libvirt or the migration ports on another node, or that node lacks an inserted medium. A failover is not affected.',
   'network.doubtful': 'Probes do not pass through a network that guests use, but no node is proven to be cut off.',
   'network.down': 'A network that guests use has no uplink, or passes no traffic, on a node that runs none of them.',
-  'network.unknown': "`ip address` keeps failing on a node, so the guests' uplinks and the carrier checks are not monitored there.",
+  'network.unknown': "`ip address` keeps failing on a node, so the guests' uplinks, the bonds and the carrier checks are not monitored there.",
   'node.has-errors': 'The status of another member has an error, and this status would otherwise be OK.',
   'node.lost': 'A node has stopped responding and is not fenced yet.',
   'node.offline': 'A node has left, has been fenced, or has not joined.',

@@ -12,12 +12,16 @@ const TOLERATED_MS: Millis = 20_000;
 export function createInterfaceWatch(deps: NodeContext, guests: GuestNetworks): Monitor {
   const { clock, config, ports } = deps;
   let warnsAt: Millis | undefined;
+  let hasBond = false;
   const isNeeded = (): boolean =>
+    hasBond ||
     guests.known().some(({ interfaces }) => interfaces.length > 0) ||
     config().health.some(({ kind }) => kind === 'carrier');
   return {
     warnings() {
-      warnsAt = ports.network.current() === undefined ? (warnsAt ?? clock.now() + TOLERATED_MS) : undefined;
+      const interfaces = ports.network.current();
+      hasBond = interfaces?.some(({ kind }) => kind === 'bond') ?? hasBond;
+      warnsAt = interfaces === undefined ? (warnsAt ?? clock.now() + TOLERATED_MS) : undefined;
       if (warnsAt === undefined || clock.now() < warnsAt || !isNeeded()) return [];
       return [condition('network.unknown', { node: deps.nodeName(deps.self) })];
     },
