@@ -1,6 +1,9 @@
 /** Converts the progress of a fence job into events. The fence controller writes the ledger. */
 import type { Millis } from '#src/base/ports.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
+import type { FenceRecord } from '#src/cluster/ledger/records.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import type { Evidence } from '#src/fencing/evidence.ts';
 import type { FenceProgress } from '#src/fencing/fence-types.ts';
 
@@ -22,6 +25,11 @@ export function inSeconds(duration: Millis): string {
 export function delayKeptEvent(node: string, failover: string, why: string): EventFields {
   const message = `keeping the fence delay because the BMC timer does not prove that ${node} is dead: ${why}`;
   return { name: 'fence.delay-kept', node, failover, message };
+}
+
+/** Names the node that attempted the fence, because other nodes and alerts repeat an error that may refer to "this node". */
+export function fenceError({ by, lastError }: FenceRecord, { nodes }: ClusterConfig): string {
+  return `on ${nameOfNode(nodes, by)}, ${lastError}`;
 }
 
 export const NO_TURN =

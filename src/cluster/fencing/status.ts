@@ -14,7 +14,7 @@ import { nameOfNode } from '#src/config/node-names.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { heardAs } from '#src/membership/peer-machine.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import { NO_TURN } from './messages.ts';
+import { fenceError, NO_TURN } from './messages.ts';
 import { observationsOf, repairOwnLinks } from './observations.ts';
 import { manualConfirmation, type Observation, signOfLife, signOfPower } from './signs-of-life.ts';
 
@@ -160,7 +160,7 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
   return condition('fence.failed', {
     ...facts,
     device: run.device,
-    cause,
+    cause: fenceError(run, config),
     attempts,
     seconds,
     isUnreachable,

@@ -1,5 +1,6 @@
 /** The only waits in the summary, because a failed fence blocks every failover and may require an operator. */
 import type { Millis } from '#src/base/ports.ts';
+import { fenceError } from '#src/cluster/fencing/messages.ts';
 import { manualConfirmation, type Observation, signOfPower } from '#src/cluster/fencing/signs-of-life.ts';
 import { isMute, lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
@@ -31,7 +32,7 @@ export function failedFences(
       since,
       idle,
       device: run.device,
-      cause: run.lastError,
+      cause: fenceError(run, config),
       attempts: run.attempts,
       seconds: run.state === 'running' ? undefined : Math.ceil(((run.retryAt ?? now) - now) / 1_000),
       isUnreachable: isMute(run),

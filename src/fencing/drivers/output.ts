@@ -29,7 +29,7 @@ const HINTS: readonly (readonly [RegExp, string])[] = [
     /Unable to connect\/login|Login failed|Unable to establish/i,
     'wrong user name or password, or the device does not respond',
   ],
-  [/Connection timed out/, 'check the address, the port and the cable from this node'],
+  [/Connection timed out/, 'check the address, the port and the cable'],
   [/Timed out waiting to power OFF/, 'the power stayed on because the device refused or ignored the command'],
   [/^Failed object: /, 'the device has no such outlet, or this user or community may not switch it'],
   [/Timeout: No Response from/, 'no answer; check the address, the cable, and the community or user'],

@@ -2,11 +2,12 @@
 import type { FencingProof, NodeFencing } from '#src/api/types/fencing-status.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { currentFence } from '#src/cluster/fencing/being-fenced.ts';
+import { fenceError } from '#src/cluster/fencing/messages.ts';
 import { type DeviceFault, deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { type FenceTestRecord, fenceTestKey } from '#src/cluster/ledger/last-fence-test.ts';
 import { isDown } from '#src/cluster/ledger/network-records.ts';
-import { type FenceRecord, fenceRecords, lastFenceOf, lastFenceTexts } from '#src/cluster/ledger/records.ts';
+import { fenceRecords, lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { awaitsDrill, countedOn, currentTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import { isIndependent, mayBeIndependent, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import type { CoreState } from '#src/cluster/reporter/view.ts';
@@ -58,10 +59,13 @@ function armedState(target: NodeConfig, input: FencingInput): NodeFencing {
   if (target.fence.length === 0) return fenced('no', 'no fence method in cluster.xml');
   // Without a view, this node does not fence, even if it had begun to.
   const fence = input.view === undefined ? undefined : currentFence(input.ledger, target.id);
-  if (fence !== undefined && fence.attempts > 0)
-    return fenced('no', `fencing failed: ${lastFenceTexts(input.ledger, target.id).lastError}`);
-  const failed = failedFence(target.id, input.ledger);
-  if (failed !== undefined) return fenced('no', `its last fence failed: ${failed.lastError}`);
+  const last = lastFenceOf(input.ledger, target.id)?.record;
+  const error = last && fenceError(last, input.config);
+  if (fence !== undefined && fence.attempts > 0) return fenced('no', `fencing failed: ${error}`);
+  // The fence kept failing until an operator confirmed the node down, and the node is still offline.
+  const hasFailed = last?.method === 'operator' && last.attempts > 0;
+  if (hasFailed && nodeRecord(input.ledger, target.id).standing === 'fenced')
+    return fenced('no', `its last fence failed: ${error}`);
   const others = present(input).filter(({ id }) => id !== target.id);
   if (others.length === 0) return { ...fenced('no', 'no other node is available to fence it'), alone: true };
   const able = others.filter((from) => target.fence.some((method) => works(method, from, target, input)));
@@ -87,16 +91,6 @@ function watchdogFault(id: NodeId, ledger: Ledger): string {
   return mayBeIndependent(ledger, id)
     ? 'it does not fence itself until both nodes reach the witness'
     : 'its own watchdog is not armed or is unsuitable for self-fencing';
-}
-
-/**
- * Returns the node's last fence if it kept failing until an operator confirmed the node down, and the node is still
- * offline.
- */
-function failedFence(id: NodeId, ledger: Ledger): FenceRecord | undefined {
-  if (nodeRecord(ledger, id).standing !== 'fenced') return undefined;
-  const last = lastFenceOf(ledger, id)?.record;
-  return last?.method === 'operator' && last.attempts > 0 ? last : undefined;
 }
 
 /** One warning for each failing device, naming the nodes from which it fails. `heard` are the peers that send heartbeats. */

@@ -219,7 +219,7 @@ describe('a lost node', () => {
       retryAt: NOW + 4_000,
     } as const;
     const [wait] = waits({ ledger: lost(fence) });
-    expect(wait?.what).toContain('node2 is lost, and fencing failed: power/bmc2: login refused');
+    expect(wait?.what).toContain('node2 is lost, and fencing failed: on node1, power/bmc2: login refused');
     expect(wait?.ends).toContain('node1 has fenced node2 (failed 3 times so far)');
     expect(wait?.until).toBe(NOW + 4_000);
   });

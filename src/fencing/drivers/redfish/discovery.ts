@@ -84,7 +84,7 @@ async function discover(call: Call): Promise<System> {
   if (system.path !== path && (uuid === undefined || system.uuid !== uuid))
     throw unsuitable(
       call,
-      `lists ${showPath(system.path)} instead of ${showPath(path)}, which may be another machine; set systems_uri to the system of this node`,
+      `lists ${showPath(system.path)} instead of ${showPath(path)}, which may be another machine; set systems_uri to the system of the node to fence`,
     );
   [learned.system, learned.machine] = [system, system];
   return system;
@@ -105,7 +105,7 @@ async function listSystems(call: Call): Promise<readonly string[]> {
 
 function ambiguous(call: Call, paths: readonly string[]): CallFailure {
   const shown = [...paths.slice(0, 4).map(showPath), ...(paths.length > 4 ? ['...'] : [])].join(', ');
-  return unsuitable(call, `controls several systems (${shown}); set systems_uri to the one of this node`);
+  return unsuitable(call, `controls several systems (${shown}); set systems_uri to the one to be fenced`);
 }
 
 function unsuitable({ settings }: Call, what: string): CallFailure {

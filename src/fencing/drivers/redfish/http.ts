@@ -46,7 +46,7 @@ function notConnected(settings: RedfishSettings, { kind, reason }: HttpsFailure)
   if (kind === 'unusable')
     return new CallFailure(failed('refused', `cannot load the CA certificates: ${reason}`));
   const remedy = {
-    unreachable: 'check the address, the port and the cable from this node',
+    unreachable: 'check the address, the port and the cable',
     stalled: 'reset the BMC or, if it is only slow, increase login_timeout',
     broken: 'check that ipport is its HTTPS port and that it supports TLS 1.2',
   }[kind];
