@@ -1,7 +1,6 @@
 /** Converts the progress of a fence job into events. The fence controller writes the ledger. */
 import type { Millis } from '#src/base/ports.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
-import type { FenceRecord } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Evidence } from '#src/fencing/evidence.ts';
@@ -28,8 +27,8 @@ export function delayKeptEvent(node: string, failover: string, why: string): Eve
 }
 
 /** Names the node that attempted the fence, because other nodes and alerts repeat an error that may refer to "this node". */
-export function fenceError({ by, lastError }: FenceRecord, { nodes }: ClusterConfig): string {
-  return `on ${nameOfNode(nodes, by)}, ${lastError}`;
+export function fenceError(run: { by: number; lastError: string }, { nodes }: ClusterConfig): string {
+  return `on ${nameOfNode(nodes, run.by)}, ${run.lastError}`;
 }
 
 export const NO_TURN =

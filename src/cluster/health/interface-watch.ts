@@ -14,15 +14,13 @@ export function createInterfaceWatch(deps: NodeContext, guests: GuestNetworks): 
   let warnsAt: Millis | undefined;
   let hasBond = false;
   const isNeeded = (): boolean =>
-    hasBond ||
     guests.known().some(({ interfaces }) => interfaces.length > 0) ||
     config().health.some(({ kind }) => kind === 'carrier');
   return {
     warnings() {
-      const interfaces = ports.network.current();
-      hasBond = interfaces?.some(({ kind }) => kind === 'bond') ?? hasBond;
-      warnsAt = interfaces === undefined ? (warnsAt ?? clock.now() + TOLERATED_MS) : undefined;
-      if (warnsAt === undefined || clock.now() < warnsAt || !isNeeded()) return [];
+      hasBond = ports.network.current()?.some(({ kind }) => kind === 'bond') ?? hasBond;
+      warnsAt = ports.network.current() === undefined ? (warnsAt ?? clock.now() + TOLERATED_MS) : undefined;
+      if (warnsAt === undefined || clock.now() < warnsAt || !(hasBond || isNeeded())) return [];
       return [condition('network.unknown', { node: deps.nodeName(deps.self) })];
     },
   };
