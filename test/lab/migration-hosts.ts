@@ -2,7 +2,7 @@
 
 import { cached } from '#test/vm/image/cache.ts';
 import { obtainDebian } from '#test/vm/image/debian.ts';
-import { createGuestHosts, type GuestHosts, type GuestPlan } from './guest-hosts.ts';
+import { createGuestHosts, type GuestHosts, type GuestHostsOptions, type GuestPlan } from './guest-hosts.ts';
 import { must } from './run.ts';
 
 /** The guests of the lab use only the memory below this address. */
@@ -22,13 +22,14 @@ export interface MigrationHosts extends GuestHosts {
 
 export async function createMigrationHosts(
   plans: Readonly<Record<string, GuestPlan>>,
+  options: GuestHostsOptions = {},
 ): Promise<MigrationHosts> {
   const { root: archive } = await obtainDebian(console.error);
   const libvirtRoot = await cached('debian-root', [archive], async (work) => {
     await must(['tar', '-C', work, '-xf', archive], { timeout: 300_000 });
   });
   // No host fails here, and virsh saturates the link of the heartbeats.
-  const hosts = await createGuestHosts(plans, { deadtime: '15s', libvirtRoot });
+  const hosts = await createGuestHosts(plans, { deadtime: '15s', libvirtRoot, ...options });
 
   async function shell(node: string, script: string): Promise<string> {
     const { code, stdout, stderr } = await hosts.lab.exec(node, ['sh', '-ec', script]);

@@ -20,6 +20,8 @@ const DISTANT_MS: Millis = 86_400_000;
 /** How long to retry a cancellation that libvirt refuses. */
 const CANCEL_MS: Millis = 10 * 60_000;
 const REPORT_MS: Millis = 2_000;
+/** The shares of the bandwidth follow the progress, so the link is partly idle or overloaded for about this long. */
+const POLL_MS: Millis = 500;
 /** If no memory has been sent after this time, the target is checked for reachability. */
 const QUIET_MS: Millis = 10_000;
 /** The check of the target needs a new login while that host starts QEMU, and a timeout cancels the migration. */
@@ -99,7 +101,7 @@ async function runJob(
   const longest = guest.driver.cancels || settings.timeout !== undefined ? Infinity : UNOBSERVED_MS;
   const job = callVirsh(steady.operation, guest.uri, args, Math.min(guest.left(), longest), giveUp.signal);
   void job.then(() => over.abort());
-  const watch = watchJob(steady, route, over.signal);
+  const watch = watchJob(steady, route, over.signal, share);
   const isDirect = guest.driver.hasMonitor && !settings.postcopy && !settings.tunnelled;
   const stream: Partial<StreamWatch> = isDirect ? watchStream(steady, over.signal) : {};
   const checkNetwork = `Check the network and libvirt on both hosts (${route.data ?? route.uri})`;
@@ -126,7 +128,7 @@ async function runJob(
 
   /** This runs alongside the main loop, because a slow call must not delay the handover. */
   async function followShare({ limit: current }: BandwidthShare): Promise<void> {
-    for (; !over.signal.aborted; await pause(clock, REPORT_MS, over.signal)) {
+    for (; !over.signal.aborted; await pause(clock, POLL_MS, over.signal)) {
       const wanted = current(reserve);
       // libvirt replaces a limit that is set before the transfer has begun.
       if (wanted === bandwidthMiB || !watch.hasSent) continue;
@@ -221,7 +223,7 @@ interface JobWatch {
   silence(): string | undefined;
 }
 
-function watchJob(guest: Guest, route: Route, over: AbortSignal): JobWatch {
+function watchJob(guest: Guest, route: Route, over: AbortSignal, share?: BandwidthShare): JobWatch {
   const { clock } = guest.operation.ports;
   const detector = createStallDetector(clock.now());
   let silence: string | undefined;
@@ -233,14 +235,16 @@ function watchJob(guest: Guest, route: Route, over: AbortSignal): JobWatch {
   };
 
   async function pollProgress(): Promise<void> {
-    while (!over.aborted) {
-      await pause(clock, REPORT_MS, over);
+    for (let processed = 0; !over.aborted;) {
+      await pause(clock, POLL_MS, over);
       const answer = await callVirsh(guest.operation, guest.uri, ['domjobinfo', guest.name], QUERY_MS, over);
       if (answer.kind !== 'done' || answer.job === undefined) continue;
       const info = answer.job;
       // libvirt cancels the migration itself when it loses its connection to the target.
       if (info.type === 'Failed') await completeCancellation(guest);
-      watch.hasSent ||= info.processed > 0;
+      if (info.processed > processed) share?.sent();
+      processed = info.processed;
+      watch.hasSent ||= processed > 0;
       detector.sample(info, clock.now());
       if (info.type !== 'None') watch.progress = { percent: percentOf(info), words: jobText(info) };
     }

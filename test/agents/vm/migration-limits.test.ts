@@ -236,9 +236,27 @@ describe('a migration', () => {
     await world.advance(40_000);
     expect(bandwidths(world)).toEqual([
       'migrate 101',
-      'migrate-setspeed 50',
       'migrate 50',
+      'migrate-setspeed 50',
       'migrate-setspeed 101',
+    ]);
+  });
+
+  it('takes the whole budget while another one sends nothing, as when its target allocates memory', async () => {
+    const sending = transferring(passes(512 * GIB));
+    const waiting = transferring((now) => passes(512 * GIB)(Math.max(0, now - 20_000)));
+    void migrate(sending);
+    void migrate({ ...waiting, agent: sending.agent });
+    const advance = async (seconds: number): Promise<void> => {
+      for (let step = 0; step < 10 * seconds; step++)
+        for (const one of [sending, waiting]) await one.advance(100);
+    };
+    await advance(10);
+    expect(bandwidths(sending).at(-1)).toMatch(/ 101$/);
+    await advance(15);
+    expect([bandwidths(sending).at(-1), bandwidths(waiting)]).toEqual([
+      'migrate-setspeed 50',
+      ['migrate 50'],
     ]);
   });
 
