@@ -2,6 +2,7 @@
  * The client for picketd's Unix socket, used by the command line and by tests. Every call has a timeout, and every
  * failure is a ControlError whose message can be shown to an operator unchanged.
  */
+
 import { type IncomingMessage, type RequestOptions, request } from 'node:http';
 import * as v from 'valibot';
 import type { Millis } from '#src/base/ports.ts';
@@ -10,6 +11,7 @@ import { asControlError, ControlError, timeoutError } from './client-error.ts';
 import type { Operation } from './operation.ts';
 import { OPERATIONS, type Operations } from './operations.ts';
 import type { Problem } from './problem.ts';
+import type { CommandResult } from './types/commands.ts';
 import type { ClusterEvent } from './types/status.ts';
 
 /** Responses are not validated, because the daemon may be older or newer than the client. */
@@ -40,11 +42,23 @@ const STREAM_TIMEOUT: Millis = 45_000;
 export const TOO_OLD =
   'the running daemon is too old for this command. After an update, run: picket restart-daemon';
 
-/** If the user may not open `socketPath`, unprivileged operations fall back to `status.sock` in the same directory. */
-export function createControlClient(socketPath: string): ControlClient {
+/**
+ * If the user may not open `socketPath`, unprivileged operations fall back to `status.sock` in the same directory.
+ * A command that a snapshot's copy prevents is repeated if `wait` returns true.
+ */
+export function createControlClient(
+  socketPath: string,
+  wait?: (client: Calls<Operations>, guest: string) => Promise<boolean>,
+): ControlClient {
   const readOnlyPath = socketPath.replace(/[^/]*$/, 'status.sock');
 
   async function call(name: string, args: readonly unknown[], limit?: Millis): Promise<unknown> {
+    const result = await callOnce(name, args, limit);
+    const guest = (result as Partial<CommandResult> | undefined)?.waitsFor;
+    return guest !== undefined && (await wait?.(withTimeout(), guest)) ? call(name, args, limit) : result;
+  }
+
+  async function callOnce(name: string, args: readonly unknown[], limit?: Millis): Promise<unknown> {
     const route = OPERATIONS.find((one) => one.name === name && (one.accepts?.(...args) ?? true));
     if (route === undefined) throw new Error(`${name} has no route for ${JSON.stringify(args)}`);
     const { method, access, reply } = route;

@@ -1,6 +1,6 @@
 /** Represents HTTP API errors as problem documents (RFC 9457), with messages that an operator can act on. */
 
-import { forcedOff } from './types/commands.ts';
+import { forcedOff, waitsFor } from './types/commands.ts';
 import { ResultCode } from './types/result-code.ts';
 import { type Infer, integer, list, nullable, object, oneOf, optional, text } from './types/schema.ts';
 import { steps } from './types/step.ts';
@@ -15,6 +15,7 @@ export const Problem = object({
   owner: optional(nullable(text('Node that owns the service after a refused or failed command'))),
   steps: optional(steps),
   forcedOff,
+  waitsFor,
   problems: optional(list(text(), 'Errors in a refused configuration, one line each')),
 });
 

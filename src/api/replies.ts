@@ -57,8 +57,8 @@ export function commandList<F extends string, N extends ResponseName>(
   };
 }
 
-function optionalFields({ steps, forcedOff }: Pick<Problem, 'steps' | 'forcedOff'>) {
-  return { ...(steps && { steps }), ...(forcedOff && { forcedOff }) };
+function optionalFields({ steps, forcedOff, waitsFor }: Pick<Problem, 'steps' | 'forcedOff' | 'waitsFor'>) {
+  return { ...(steps && { steps }), ...(forcedOff && { forcedOff }), ...(waitsFor && { waitsFor }) };
 }
 
 /** The problem document keeps the result code for clients that print rgmanager's messages. */

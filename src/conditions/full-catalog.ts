@@ -52,6 +52,7 @@ export function isClusterWide(one: Pick<Condition, 'code'>): boolean {
     'backup.overdue',
     'ledger.record-invalid',
     'restore.interrupted',
+    'snapshot.failed',
     'storage.low',
     'watchdog.drill-failed',
     'watchdog.untested',

@@ -412,6 +412,14 @@ export const REPORTED_WAITS = {
       ends: ['the guest responds, or boot_timeout expires'],
     }),
   },
+  'snapshot.copying': {
+    severity: 'info',
+    area: 'guests',
+    render: ({ resource, lastNode, percent }: Named<'resource' | 'lastNode'> & { percent: number }) => ({
+      summary: `the snapshot of ${resource} is being copied on ${lastNode}: ${percent} %`,
+      ends: ['the copy is complete. Until then, the snapshot is lost if the guest powers off'],
+    }),
+  },
   'legacy.wait': {
     area: 'daemon',
     render: ({ cause }: Named<'cause'>) => ({ summary: cause, ends: [] }),

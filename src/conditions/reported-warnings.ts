@@ -175,6 +175,19 @@ export const REPORTED_WARNINGS = {
     impact: () => 'it cannot start and is not backed up',
     render: interruptedRollback,
   },
+  'snapshot.failed': {
+    severity: 'warning',
+    area: 'guests',
+    title: ({ resource }) => `the snapshot of ${resource} is incomplete`,
+    impact: ({ resource }) => `${resource} cannot be reverted to it`,
+    render: ({ resource, error }: Named<'resource' | 'error'>) => ({
+      cause: error,
+      remedies: [
+        advise`to take a snapshot of the present state, run: ${picket('guest', 'snapshot', resource)}`,
+        advise`to delete the incomplete one, run: ${picket('guest', 'snapshot', resource, '--delete')}`,
+      ],
+    }),
+  },
   'guest.drbd-unused': {
     area: 'guests',
     render: ({ guest, cause, fix }: Guest & Named<'cause' | 'fix'>) => ({

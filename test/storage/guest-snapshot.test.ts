@@ -1,9 +1,12 @@
 /** `picket guest snapshot` and `picket guest revert`. crashes.simulation.test.ts repeats them after each interruption. */
+
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { dataDisks } from '#src/admin/backup/restore/present-disks.ts';
 import { restoreCommand } from '#src/admin/backup/restore/repetition.ts';
+import { planSnapshotDelete } from '#src/admin/backup/snapshot/delete.ts';
 import { parseRecord } from '#src/admin/storage/snapshot-record.ts';
+import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import { heldGuests } from '#src/config/edit/held-guests.ts';
 import {
   diskAttach,
@@ -87,18 +90,85 @@ test('a repeated revert reports no success if the guest has since moved to other
   });
 });
 
-test('a failed copy is deleted', async () => {
-  const world = await populatedWorld();
+test.each(DESIGNS)('a failed copy is never used, and its deletion leaves nothing (%s)', async (design) => {
+  const world = await populatedWorld(design);
   const before = stateOf(world);
-  expect((await run(world, guestSnapshot('the guest has migrated'))).message).toContain('has migrated');
+  expect((await run(world, guestSnapshot({ failure: 'the guest has migrated' }))).message).toContain(
+    'has migrated',
+  );
+  expect((await run(world, guestRevert())).message).toContain('is incomplete');
+  await succeed(world, snapshotDelete());
   expect(stateOf(world)).toEqual(before);
+});
+
+test.each(DESIGNS)(
+  'the command writes no whole disk, and other commands work during the copy (%s)',
+  async (design) => {
+    const world = await populatedWorld(design);
+    const postponed: Planner[] = [];
+    const { changes } = await succeed(world, guestSnapshot({ postponed }));
+    expect(changes.join('\n')).not.toMatch(/qemu-img|blkdiscard.*--offset 0 |fallocate --keep-size/);
+    for (const [command, message] of [
+      [guestRevert(), 'still being copied'],
+      [guestSnapshot(), 'is being copied'],
+      [diskRemove('web-s1'), 'belongs to the snapshot'],
+      [diskCreate('web-s1'), 'belongs to the snapshot'],
+      [diskAttach('web-s1', 'db'), 'web-s1'],
+    ] as const)
+      expect(await run(world, command, { isCopying: true })).toMatchObject({
+        ok: false,
+        changes: [],
+        message: expect.stringContaining(message),
+      });
+    for (const command of [diskCreate('new'), diskRemove('spare'), ...postponed, guestRevert()])
+      await succeed(world, command);
+    expect(new Set(contentsOf(world, 'web-s1'))).toEqual(new Set([COPY]));
+  },
+);
+
+test('a copy that starts after its snapshot was replaced writes nothing', async () => {
+  const world = await populatedWorld();
+  const postponed: Planner[] = [];
+  for (const command of [guestSnapshot({ postponed }), snapshotDelete(), guestSnapshot({ postponed })])
+    await succeed(world, command);
+  const outcomes = [];
+  for (const copy of postponed) outcomes.push(await run(world, copy));
+  expect(outcomes).toMatchObject([{ ok: false, changes: [] }, { ok: true }]);
+});
+
+test('a disk that was never overwritten stays unusable if it is kept', async () => {
+  const world = await populatedWorld();
+  for (const command of [guestSnapshot({ postponed: [] }), snapshotDelete(true)])
+    await succeed(world, command);
+  expect((await run(world, diskAttach('web-s1', 'db'))).message).toContain('is incomplete');
+});
+
+test.each(DESIGNS)('one command takes or deletes the snapshots of all guests (%s)', async (design) => {
+  const world = await populatedWorld(design);
+  await succeed(world, guestSnapshot({ guests: 'all' }));
+  expect(['web-s1', 'db-s1'].map((name) => contentsOf(world, name)[0])).toEqual([COPY, COPY]);
+  expect((await succeed(world, (cluster) => planSnapshotDelete(cluster, undefined))).destroys).toBe('delete');
+  expect(['web-s1', 'db-s1'].flatMap((name) => contentsOf(world, name))).toEqual([]);
+});
+
+test('the failure of one guest removes its disks, and does not affect the others', async () => {
+  const world = await populatedWorld();
+  expect(await run(world, guestSnapshot({ guests: ['db', 'typo', 'web'], refused: 'db' }))).toMatchObject({
+    ok: false,
+    guests: [
+      { guest: 'db', error: 'the guest is migrating' },
+      { guest: 'typo', ok: false },
+      { guest: 'web', ok: true },
+    ],
+  });
+  expect(['web-s1', 'db-s1'].map((name) => contentsOf(world, name)[0])).toEqual([COPY, undefined]);
 });
 
 test('an interrupted copy of two disks cannot be reverted to, and is taken again', async () => {
   const initial = await populatedWorld('clvm');
   await succeed(initial, diskAttach('spare', 'web'));
   const { changes } = await succeed(structuredClone(initial), guestSnapshot());
-  const [, ready = ''] = new Set(changes.join().match(/snapshot-\d+\.json/g));
+  const [, , ready = ''] = new Set(changes.join().match(/snapshot-\d+\.json/g));
   expect(ready).not.toBe('');
   for (let crashAfter = 1; !changes[crashAfter - 1]?.includes(ready); crashAfter++) {
     const world = structuredClone(initial);

@@ -1,5 +1,6 @@
 /** Starts the backup helper or a worker on a node. ssh never prompts, because a backup usually runs unattended. */
 
+import { existsSync } from 'node:fs';
 import { asRoot, logIn, loginsTo, SSH_FAILED } from '#src/admin/setup/login.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { CliError } from '#src/base/cli-error.ts';
@@ -47,6 +48,18 @@ export function openWorker(
     }
     return isOpen ? worker : undefined;
   });
+}
+
+/** Starts a helper that outlives the command. In a scope of its own, it also survives the end of the SSH session or unit. */
+export function startInBackground<T>(
+  node: NodeConfig,
+  status: StatusDocument,
+  option: string,
+  open: (program: Program) => Promise<T>,
+): Promise<T> {
+  const picket = node.name === status.node ? commandFile('picket') : 'picket';
+  const scope = existsSync('/run/systemd/system') ? ['systemd-run', '--scope', '--quiet', '--collect'] : [];
+  return startOn(node, status, [...scope, picket, 'backup-helper', option], undefined, open);
 }
 
 async function startOn<T>(

@@ -18,7 +18,7 @@ export interface ReporterOptions {
 
 export interface BackupReporter {
   /** Reports the start, progress and result of `work`. `progress` takes 0 to 1, and may be called at any rate. */
-  guest<T extends { readonly consistency: string }>(
+  guest<T extends { readonly consistency?: string }>(
     name: string,
     work: (progress: (fraction: number) => void) => Promise<T>,
   ): Promise<T>;
@@ -99,7 +99,7 @@ export function createBackupReporter(client: Client, { target, warn }: ReporterO
         work(progress).finally(() => {
           isOver = true;
         });
-      return reported(subject, run, ({ consistency }) => ({ consistency }));
+      return reported(subject, run, ({ consistency }) => (consistency === undefined ? {} : { consistency }));
     },
     damage: (guest, cause, damage) =>
       send({ guest, since: Math.floor(clock.wall()), state: 'failed', error: causeOf(cause), damage }),

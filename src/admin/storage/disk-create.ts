@@ -72,7 +72,7 @@ export async function newDisk(inventory: Inventory, pool: Pool, disk: NewDisk): 
       run: () => runAll(cleanup),
     },
     ...created.steps.map((step, index) => (index === 0 ? { ...step, undo } : step)),
-    {
+    disk.overwritten === undefined && {
       text: `Mark the disk ${name} as complete`,
       run: () => created.setTag(INCOMPLETE, false),
       commits: true,

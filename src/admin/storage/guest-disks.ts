@@ -46,7 +46,7 @@ export interface GuestDisks {
   setTag(tag: string, isSet: boolean): Promise<void>;
 }
 
-export interface Wanted {
+export interface Wanted extends Pick<NewDisk, 'overwritten'> {
   readonly name: string;
   /** Undefined for a disk of `--use-disk`. */
   readonly size: number | undefined;
@@ -113,7 +113,7 @@ export async function planDisks(
   function later(one: Wanted, index: number): Step {
     let undos: NonNullable<Step['undo']>[] = [];
     async function run(report: Report, signal?: AbortSignal): Promise<void> {
-      const current = await takeInventory(inventory);
+      const current = await takeInventory(inventory, inventory.guests);
       const own = current.nodes.filter(({ id }) => nodes.some((node) => node.id === id));
       const disk = await planDisk(current, own, one, request);
       disks[index] = disk;
@@ -188,7 +188,7 @@ async function planDisk(
   wanted: Wanted,
   { pool, link, ...scope }: Placement,
 ): Promise<PlannedDisk> {
-  const { name, size, tag } = wanted;
+  const { name, size, tag, overwritten } = wanted;
   if (size !== undefined && isNew(inventory, wanted)) {
     const fill = await wanted.content?.();
     return newDisk(inventory, choosePool(inventory, pool), {
@@ -198,6 +198,7 @@ async function planDisk(
       scope,
       link,
       fill,
+      overwritten,
       tags: [tag],
     });
   }

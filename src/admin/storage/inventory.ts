@@ -37,10 +37,11 @@ export function surveyNodes({ nodes }: Cluster): Promise<readonly SurveyedNode[]
   );
 }
 
-export async function takeInventory(cluster: Cluster): Promise<Inventory> {
+/** Reading the guests takes most of the time, so a caller that knows them or does not need them passes `guests`. */
+export async function takeInventory(cluster: Cluster, guests?: readonly Guest[]): Promise<Inventory> {
   const [nodes, lists, devices, snapshots] = await Promise.all([
     surveyNodes(cluster),
-    settled(cluster.nodes.map((node) => readGuests(node, cluster.config))),
+    guests ?? settled(cluster.nodes.map((node) => readGuests(node, cluster.config))),
     resolveDevices(cluster),
     readSnapshots(cluster.nodes),
   ]);
@@ -151,8 +152,8 @@ export function requireUnused(
   if (shared !== undefined)
     fail(`${disk.name} holds the shared storage of ${shared.depend}, and is not a guest's disk`);
   const snapshot = snapshotWith(inventory.snapshots, disk);
-  // An incomplete disk has no data, and a repeated snapshot creates it again.
-  if (snapshot !== undefined && !isIncomplete(disk))
+  // An incomplete disk has no data, and a repeated snapshot creates it again, unless a copy may be writing to it.
+  if (snapshot !== undefined && (!isIncomplete(disk) || snapshot.record?.copiedBy !== undefined))
     fail(`disk ${disk.name} belongs to the snapshot of ${snapshot.guest}. ${deletionAdvice(snapshot.guest)}`);
   // Only a guest's definition refers to a file, and picketd may have its only copy.
   if (['gfs2', 'directory'].includes(disk.design) && !isIncomplete(disk))

@@ -34,6 +34,8 @@ export type SnapshotRecord = v.InferOutput<typeof SnapshotRecord>;
 const SnapshotRecord = v.object({
   format: v.literal(1),
   state: v.picklist(['copying', 'ready', 'deleting']),
+  /** The node on which a background copy was started, until that copy is complete. */
+  copiedBy: v.optional(v.string()),
   time: v.string(),
   consistency: v.string(),
   /** If so, the guest uses the snapshot's disks, and `inactive` has those that it left. */

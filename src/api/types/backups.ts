@@ -20,6 +20,9 @@ export const backupTarget = described(
   'Where the backups are stored; credentials are removed before it is recorded',
 );
 
+/** The copy of a snapshot is reported like a backup with this target. */
+export const SNAPSHOT_TARGET = 'snapshot';
+
 export const backupError = text('The cause of a failure; credentials in URLs are removed');
 
 const command = {

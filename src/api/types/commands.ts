@@ -84,6 +84,10 @@ export const forcedOff = optional(
   list(text(), 'Services with a guest that was forcibly powered off during the command'),
 );
 
+export const waitsFor = optional(
+  text('The command can be repeated once the snapshot of this guest has been copied'),
+);
+
 export const pauseMs = optional(duration('After a live migration, how long the guest was paused'));
 
 export const result = {
@@ -92,6 +96,7 @@ export const result = {
   owner: nullable(text('Node that owns the service after the command')),
   steps: optional(steps),
   forcedOff,
+  waitsFor,
 };
 
 export type CommandResult = Infer<typeof CommandResult>;

@@ -1,4 +1,5 @@
 /** `clusvcadm` with rgmanager's options, output and exit codes, so that existing scripts keep working. */
+
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
@@ -8,6 +9,7 @@ import { VERSION } from '#src/wire/version.ts';
 import { matchNode, type Request, readRequest } from './rgmanager/clusvcadm-request.ts';
 import { resultText } from './rgmanager/result-texts.ts';
 import { run } from './shared/run.ts';
+import { waitForSnapshot } from './shared/snapshot-wait.ts';
 import { socketPath } from './shared/socket-path.ts';
 import { print, printError, write } from './shared/terminal.ts';
 import { user } from './shared/user.ts';
@@ -65,7 +67,7 @@ await run('clusvcadm', async () => {
       printError(request.message);
       return 1;
     case 'order':
-      return await order(createControlClient(socketPath()), request);
+      return await order(createControlClient(socketPath(), waitForSnapshot), request);
   }
 });
 

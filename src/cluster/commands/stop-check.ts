@@ -5,7 +5,7 @@ import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { type GuestQueryDeps, onlyCopyRefusal } from '#src/cluster/services/only-copies.ts';
+import { type GuestQueryDeps, onlyCopyRefusal, snapshotRefusal } from '#src/cluster/services/only-copies.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { guestsOf } from '#src/config/guests.ts';
@@ -25,8 +25,10 @@ export async function stopRefusal(
   { verb, service, force }: Pick<ServiceCommand, 'verb' | 'service' | 'force'>,
 ): Promise<CommandResult | undefined> {
   const isMove = verb === 'relocate' || verb === 'migrate';
-  if (force === true || !(isMove || ['stop', 'disable', 'restart'].includes(verb))) return undefined;
   const id = serviceId(service);
+  if (verb === 'enable' && services.entry(id)?.state !== 'started')
+    return snapshotRefusal(deps, (one) => one === id);
+  if (force === true || !(isMove || ['stop', 'disable', 'restart'].includes(verb))) return undefined;
   const affected = movingWith(services, id, isMove);
   const members = view.members.map((member) => member.id);
   return (

@@ -16,6 +16,7 @@ import { isIdle } from '#src/cluster/ledger/idle-nodes.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { faultText, regainedByMove } from '#src/cluster/ledger/network-records.ts';
 import { settleReboots } from '#src/cluster/ledger/reboot-records.ts';
+import { guestBeingCopied } from '#src/cluster/ledger/snapshot-records.ts';
 import type { CoordinatorParts } from '#src/cluster/operations/coordinator-parts.ts';
 import { createRebootCoordinator } from '#src/cluster/operations/reboot/coordinator.ts';
 import { createStopFailures } from '#src/cluster/operations/reset/stop-failures.ts';
@@ -186,6 +187,8 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     isUnfit: (node, service) =>
       whyCannotStart(deps.currentLedger(), view, node, service.id) !== undefined &&
       canMoveExternally(service, deps.agents),
+    isBeingCopied: ({ id }) =>
+      guestBeingCopied(deps.currentLedger(), (one) => one === id) !== undefined,
     evacuationReason: (service, from, to) => networkLoss(service, from, to) ?? diskLoss(service, from),
     migratable: (service) => migratableAmong(config().services, service, deps.agents),
     canMoveExternally: (service) => canMoveExternally(service, deps.agents),

@@ -2,10 +2,12 @@
  * Migrates guests back to their node when its standby has ended, on the coordinator. No service is ever stopped for
  * this. The node is part of the service's entry, so a return survives a change of coordinator.
  */
+
 import type { Cancel, Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
 import { pendingProbe } from '#src/cluster/ledger/network-records.ts';
+import { guestBeingCopied } from '#src/cluster/ledger/snapshot-records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -110,6 +112,7 @@ export function createReturns(deps: ReturnsDeps): Returns {
   function isReady(service: ServiceConfig, node: NodeId): boolean {
     if (pendingProbe(deps.config(), deps.ledger(), node) !== undefined) return false;
     return groupOf(service).every(([{ id }, entry]) => {
+      if (guestBeingCopied(deps.ledger(), (one) => one === id) !== undefined) return false;
       const isSettled = entry.state === 'started' && !entry.frozen && entry.evacuation === undefined;
       return isSettled && abandonedReturn(entry) === undefined && rankOn(node, id)?.eligible === true;
     });

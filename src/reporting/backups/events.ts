@@ -3,7 +3,7 @@ import { duration } from '#src/base/elapsed-time.ts';
 import { sameJson } from '#src/base/json.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import type { LedgerRecord, NodeId } from '#src/membership/types.ts';
-import { type GuestBackups, readBackups, type Schedule } from './records.ts';
+import { type GuestBackups, isSnapshot, readBackups, type Schedule } from './records.ts';
 
 type NodeName = (id: NodeId) => string;
 
@@ -40,7 +40,9 @@ function guestEvents(
     const reason = failure.error;
     events.push({ name: 'backup.aborted', ...about(failure, `failed: ${reason}`), data: { reason } });
   }
-  for (const run of running.filter((one) => !old?.running.some((other) => sameJson(one, other))))
+  for (const run of running.filter(
+    (one) => !isSnapshot(one) && !old?.running.some((other) => sameJson(one, other)),
+  ))
     events.push({ name: 'backup.started', ...about(run, `started on ${nodeName(run.node)}`) });
   return events;
 }

@@ -2,6 +2,7 @@
  * The ledger records of backups: one for each guest, and one for the schedule of each target. Earlier releases pass them
  * on unchanged. An empty record replaces a removed one while a node is absent, so that the node cannot bring it back.
  */
+import { SNAPSHOT_TARGET } from '#src/api/types/backups.ts';
 import { flag, type Infer, list, number, object, optional, record, text } from '#src/api/types/schema.ts';
 import { BackupRun } from '#src/cluster/base/backup-update.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
@@ -18,6 +19,8 @@ const GuestBackups = object({
   ),
   /** Removed by the next good backup. */
   failure: optional(object({ at: number(), node: number(), target: text(), error: text() })),
+  /** Why the copy of the guest's snapshot has failed. Removed with the snapshot, or by the next one. */
+  snapshotError: optional(text()),
   /** The IDs of the damaged backups that have been reported, with the most recent report last. */
   damaged: optional(list(text())),
 });
@@ -63,6 +66,10 @@ export function readBackups(ledger: Ledger): Backups {
       schedules.set(key.slice(BACKUP_SCHEDULE.length), value);
   }
   return { guests, schedules };
+}
+
+export function isSnapshot({ target }: BackupRun): boolean {
+  return target === SNAPSHOT_TARGET;
 }
 
 export function backupValues({ guests, schedules }: Backups): ReadonlyMap<string, unknown> {

@@ -2,7 +2,13 @@
 import type { Millis } from '#src/base/ports.ts';
 import type { BackupRun, BackupUpdate, Period } from '#src/cluster/base/backup-update.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Backups, GuestBackups, Schedule, ScheduledGuest } from './records.ts';
+import {
+  type Backups,
+  type GuestBackups,
+  isSnapshot,
+  type Schedule,
+  type ScheduledGuest,
+} from './records.ts';
 
 type Update<Kind extends BackupUpdate['kind']> = Extract<BackupUpdate, { readonly kind: Kind }>;
 
@@ -191,8 +197,19 @@ function withDamage(before: GuestBackups, { run, damage }: Update<'result'>): Gu
   return { ...rest, ...(isStillGood && { good }), damaged: ids.slice(-count) };
 }
 
+/** A deletion reports success, after which the end of the stopped copy is no failure. */
+function snapshotReported(before: GuestBackups, update: Update<'start' | 'result'>): GuestBackups {
+  const { snapshotError: _, ...rest } = before;
+  const running = before.running.filter((other) => !isSnapshot(other));
+  if (update.kind === 'start') return { ...rest, running: [...running, update.run] };
+  if (update.error === undefined) return { ...rest, running };
+  const isCurrent = before.running.some((other) => sameProcess(other, update.run));
+  return isCurrent ? { ...rest, running, snapshotError: update.error } : before;
+}
+
 function reported(before: GuestBackups, update: Update<'start' | 'result'>): GuestBackups {
   const { run } = update;
+  if (isSnapshot(run)) return snapshotReported(before, update);
   const running = before.running.filter((other) => !sameProcess(other, run));
   if (update.kind === 'start') return { ...before, running: [...running, run] };
   const { at, error, consistency } = update;

@@ -4,7 +4,7 @@ import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { condition } from '#src/conditions/full-catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Backups, Schedule } from './records.ts';
+import { type Backups, type GuestBackups, isSnapshot, type Schedule } from './records.ts';
 import { type Activity, isMissed, isOverdue, type Services, withoutRemovedGuests } from './rules.ts';
 
 interface Input extends Pick<NodeContext, 'nodeName'> {
@@ -17,11 +17,12 @@ interface Input extends Pick<NodeContext, 'nodeName'> {
 export function backupsStatus(backups: Backups, input: Input): BackupsStatus | undefined {
   const { services, omitted, nodeName, percentOf } = input;
   const { guests, schedules } = withoutRemovedGuests(backups, services);
-  if (guests.size + schedules.size === 0) return undefined;
+  if (schedules.size === 0 && !guests.values().some(hasBackups)) return undefined;
   const named = <T extends { readonly node: number }>(one: T) => ({ ...one, node: nodeName(one.node) });
   return {
     guests: [...services].map(([guest, service]): GuestBackupStatus => {
-      const { running: [run] = [], good, failure, damaged } = guests.get(guest) ?? {};
+      const { running: runs, good, failure, damaged } = guests.get(guest) ?? {};
+      const run = runs?.find((one) => !isSnapshot(one));
       const running = run && {
         node: nodeName(run.node),
         pid: run.pid,
@@ -44,6 +45,26 @@ export function backupsStatus(backups: Backups, input: Input): BackupsStatus | u
       .map((schedule) => scheduleStatus(schedule, input))
       .sort((a, b) => (a.target < b.target ? -1 : 1)),
   };
+}
+
+function hasBackups({ running, good, failure, damaged }: GuestBackups): boolean {
+  return (good ?? failure ?? damaged) !== undefined || !running.every(isSnapshot);
+}
+
+export function snapshotConditions(
+  backups: Backups,
+  { services, nodeName, percentOf }: Input,
+): readonly Condition[] {
+  return [...withoutRemovedGuests(backups, services).guests].flatMap(
+    ([guest, { running, snapshotError }]) => {
+      if (snapshotError !== undefined)
+        return condition('snapshot.failed', { resource: guest, error: snapshotError });
+      return running.filter(isSnapshot).map((run) => {
+        const facts = { resource: guest, lastNode: nodeName(run.node), since: run.since };
+        return condition('snapshot.copying', { ...facts, percent: percentOf({ run, guest }) ?? 0 });
+      });
+    },
+  );
 }
 
 function scheduleStatus(schedule: Schedule, { now, nodeName }: Input): BackupScheduleStatus {

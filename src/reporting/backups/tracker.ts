@@ -21,9 +21,9 @@ import type { Ledger } from '#src/membership/types.ts';
 import type { Part, PartContext } from '../part.ts';
 import { followRecords } from '../record-events.ts';
 import { backupEvents } from './events.ts';
-import { type Backups, readBackups } from './records.ts';
+import { type Backups, isSnapshot, readBackups } from './records.ts';
 import { type Activity, activities, applyUpdates, type Services } from './rules.ts';
-import { backupsStatus, backupWarnings } from './status.ts';
+import { backupsStatus, backupWarnings, snapshotConditions } from './status.ts';
 import { storeUpdate } from './store.ts';
 
 const LONGEST_ERROR = 300;
@@ -79,7 +79,10 @@ export function createBackupTracker(deps: PartContext): Part<'backups'> {
     if ((isPresent && incarnation?.boot === run.boot) || (standing === 'lost' && !withLost))
       return polled.get(keyOf(activity))?.failure;
     const cause = isPresent ? 'rebooted' : standing === 'left' ? 'left the cluster' : 'stopped responding';
-    return { at: Math.max(since, run.since), error: `${nodeName(run.node)} ${cause} during the backup` };
+    return {
+      at: Math.max(since, run.since),
+      error: `${nodeName(run.node)} ${cause} during the ${isSnapshot(run) ? 'copy' : 'backup'}`,
+    };
   }
 
   /** The records, with a failure for each backup that can no longer report its result. */
@@ -186,20 +189,21 @@ export function createBackupTracker(deps: PartContext): Part<'backups'> {
     },
     shown() {
       const now = clock.wall();
-      const backups = isUsed()
-        ? backupsStatus(current(), {
-            services: services(),
-            omitted: omittedGuests(deps.config()),
-            now,
-            nodeName,
-            percentOf,
-          })
-        : undefined;
+      const records = isUsed() ? current() : undefined;
+      const input = () => ({
+        services: services(),
+        omitted: omittedGuests(deps.config()),
+        now,
+        nodeName,
+        percentOf,
+      });
+      const backups = records && backupsStatus(records, input());
       // Without quorum, the records may be outdated.
       if (!core.mayAct) return { backups, warnings: [] };
+      const snapshots = records ? snapshotConditions(records, input()) : [];
       return {
         backups,
-        warnings: [...(backups ? backupWarnings(backups, now) : []), ...interruptedRollbacks()],
+        warnings: [...backupWarnings(backups, now), ...snapshots, ...interruptedRollbacks()],
       };
     },
     backup: store,

@@ -33,7 +33,14 @@ export function isError(one: Condition, status?: StatusDocument): boolean {
 function isWork(wait: Condition): boolean {
   return (
     hasCode(wait, 'command.running', 'command.queued', 'command.forwarded', 'operation.running') ||
-    hasCode(wait, 'migration.running', 'leave.draining', 'guest.booting', 'drbd.rechecking')
+    hasCode(
+      wait,
+      'migration.running',
+      'leave.draining',
+      'guest.booting',
+      'drbd.rechecking',
+      'snapshot.copying',
+    )
   );
 }
 

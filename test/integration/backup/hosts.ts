@@ -37,7 +37,7 @@ export interface Result {
 }
 
 /** The real program runs only when the file /run/hold-ARGUMENT no longer exists. /run/held-ARGUMENT shows that it waits. */
-const holding = (program: string, argument: string): string => `#!/bin/sh
+export const holding = (program: string, argument: string): string => `#!/bin/sh
 case " $* " in *" ${argument} "*)
   while [ -e /run/hold-${argument} ]; do : >/run/held-${argument}; sleep 0.05; done ;;
 esac

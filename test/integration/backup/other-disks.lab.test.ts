@@ -65,14 +65,14 @@ test('a guest without a pool is rolled back to a new file and a used device', as
   await shell('n1', 'cmp /dev/luns/data /dev/luns/used');
 });
 
-test('a snapshot whose command is killed releases the guest, and cannot be reverted to', async () => {
+test('a snapshot whose copy is killed releases the guest, and cannot be reverted to', async () => {
   await shell(
-    'n2',
-    `touch /run/hold-convert; ${PICKET_WITH_POOL} guest snapshot db --yes >/run/snapshot.log 2>&1 &
-    until [ -e /run/held-convert ]; do kill -0 $!; sleep 0.1; done; kill -KILL $!`,
+    'n1',
+    `touch /run/hold-convert; ${PICKET_WITH_POOL} guest snapshot db --yes
+    until [ -e /run/held-convert ]; do sleep 0.1; done; systemctl kill --signal=KILL 'run-*.scope'`,
   );
   await expectReleased('n1');
-  await shell('n2', 'rm /run/hold-convert');
+  await shell('n1', 'rm /run/hold-convert');
   await expect.poll(() => picket('n1', 'guest revert db --yes').catch(String)).toContain('is incomplete');
 });
 
@@ -83,9 +83,9 @@ test('a hung guest is reverted on the survivor, and the returned node undoes tha
     picket config push /run/new.xml`,
   );
   const before = await ticks();
-  await picket('n2', 'guest snapshot db --yes');
+  await picket('n1', 'guest snapshot db --yes');
   const after = await ticks();
-  expect(await picket('n1', 'disk list')).toMatch(/db-s1 .*snapshot of db.*ready/s);
+  await expect.poll(() => picket('n1', 'disk list')).toMatch(/db-s1 .*snapshot of db.*ready/s);
   await shell('n1', 'cmp /dev/luns/data /dev/luns/db-s1-disk2');
 
   await lab().setDropsOn('n1', true);

@@ -190,6 +190,8 @@ test('the restored UEFI variables and TPM state replace those that the cluster h
 
 test('the snapshot of a stopped guest and the disks that its revert leaves each keep their own TPM state', async () => {
   const onOwner = async (command: string): Promise<string> => shell(command, await ownerOf('vm:win'));
+  // Only n1 has the pool, and the guest's last node copies the disks.
+  if ((await ownerOf('vm:win')) !== 'n1') await shell('picket relocate win n1 --force');
   await shell('picket disable win --force');
   await picket('guest snapshot win --yes');
   await shell('picket enable win n2');

@@ -30,7 +30,7 @@ auto_time 1
 `;
 
 /** The installed package is a bundle, so the hook requires the sources. The checkout's compile cache is read-only on a host. */
-export const PICKET_WITH_POOL: string = `env NODE_COMPILE_CACHE=/tmp/picket-compile-cache /usr/lib/picket/bin/node --import ${import.meta.dirname}/pool-hook.ts ${ROOT}/src/apps/cli/picket.ts`;
+export const PICKET_WITH_POOL: string = `env NODE_COMPILE_CACHE=/tmp/picket-compile-cache NODE_OPTIONS=--import=${import.meta.dirname}/pool-hook.ts /usr/lib/picket/bin/node ${ROOT}/src/apps/cli/picket.ts`;
 
 export async function createCloudHosts(): Promise<CloudHosts> {
   installPackages(['virtinst', 'xorriso', 'ovmf', 'qemu-utils', 'fdisk']);

@@ -33,6 +33,8 @@ export interface Faults {
   readonly collision?: RegExp;
   /** This node begins its part of a concurrent step after its peer has finished. */
   readonly slow?: string;
+  /** The background copy of a snapshot is running, for as long as it has its permit. */
+  readonly isCopying?: boolean;
   /** Called before each change, and whenever time passes. */
   readonly observe?: () => void;
 }
@@ -70,6 +72,13 @@ export async function run(world: World, planner: Planner, faults: Faults = {}): 
 
   const remote = (host: Host): RemoteHost => ({
     async run([file = '', ...args]) {
+      if (file === 'flock' && args[0] === '--no-fork') return remote(host).run(args.slice(2), {});
+      if (file === 'flock' && args[0] === '--wait') {
+        await admit(host.name);
+        const isHeld =
+          faults.isCopying === true && host.files.has(String(args[2]).replace(/lock$/, 'permit'));
+        return { code: isHeld ? 1 : 0, stdout: '', stderr: '' };
+      }
       if (file === 'flock') {
         // Each command of `withExtentLock` can fail or be interrupted separately.
         for (const line of String(args.at(-1)).replace(' || exit 1', '').split(' && ')) {

@@ -62,6 +62,8 @@ export interface CaptureDeps {
   readonly rate?: number | undefined;
   /** The largest number of incremental backups after a full one. */
   readonly incremental: number;
+  /** See ExportRequest. */
+  readonly isSnapshot?: boolean;
   readonly report: Report;
   /** Aborted when the operator interrupts the command. */
   readonly interrupted: AbortSignal;
@@ -218,13 +220,14 @@ export async function withExport(
   void watch(deps, placement, over);
   try {
     signal.throwIfAborted();
-    const { scratch = IMAGES, rate } = deps;
+    const { scratch = IMAGES, rate, isSnapshot } = deps;
     const preferPool = deps.scratch === undefined;
     const exported = await connection.export({
       guest: name,
       scratch,
       preferPool,
       rate,
+      isSnapshot,
       tracking,
       ...source,
       dryRun,

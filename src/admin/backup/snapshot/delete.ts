@@ -1,4 +1,5 @@
 /** `picket guest snapshot --delete`: deletes the set of disks that the guest does not use. */
+
 import { type Disk, hasTag, isIncomplete, OWNED } from '#src/admin/storage/designs/design.ts';
 import { deletion, deletionWarning } from '#src/admin/storage/disk-remove.ts';
 import {
@@ -10,7 +11,10 @@ import {
 import { type Cluster, fail, namesOf } from '#src/admin/storage/node.ts';
 import { applicable, type Plan, type Step, success } from '#src/admin/storage/plan.ts';
 import { diskId, type SnapshotRecord, storeSnapshot } from '#src/admin/storage/snapshot-record.ts';
+import { retryTemporary } from '#src/api/client-error.ts';
+import { SNAPSHOT_TARGET } from '#src/api/types/backups.ts';
 import { listed } from '#src/conditions/format.ts';
+import { stopCopy } from './copy-lock.ts';
 import { idleService, idleSteps } from './idle-service.ts';
 import { currentRecord, disksOf, findGuest, recordSteps, requireNotHeld, snapshotTag } from './sets.ts';
 
@@ -36,14 +40,54 @@ export function requireIdle(inventory: Inventory, guest: string, disk: Disk): vo
     );
 }
 
-export async function planSnapshotDelete(cluster: Cluster, name: string, keepDisks = false): Promise<Plan> {
+/** Ends the status of a copy that has failed or was stopped. */
+export async function clearWarning({ client, clock }: Cluster, guest: string): Promise<readonly Step[]> {
+  const { conditions = [] } = await client.status();
+  if (!conditions.some(({ code, resource }) => code.startsWith('snapshot.') && resource === guest)) return [];
+  const report = { guest, target: SNAPSHOT_TARGET, state: 'done', pid: 0, startTicks: 0, since: 0 } as const;
+  const run = () => retryTemporary(clock, () => client.backups.report(report));
+  return [{ text: `Remove the snapshot of ${guest} from the status`, run }];
+}
+
+/** Without `names`, all guests that have a snapshot are selected. */
+export async function planSnapshotDelete(
+  cluster: Cluster,
+  names: readonly string[] | undefined,
+  keepDisks = false,
+): Promise<Plan> {
   const inventory = await takeInventory(cluster);
+  const plans: Plan[] = [];
+  for (const name of new Set(names ?? inventory.snapshots.map(({ guest }) => guest)))
+    plans.push(await planDeletion(inventory, name, keepDisks));
+  const [first, second] = plans;
+  if (second === undefined) return first ?? { steps: [], result: success('There are no snapshots') };
+  const results = () =>
+    plans.map((plan) => plan.result() as ReturnType<Plan['result']> & { deletedDisks?: string[] });
+  return {
+    steps: plans.flatMap(({ steps }) => steps),
+    warnings: plans.flatMap(({ warnings = [] }) => warnings),
+    ...(plans.some(({ destroys }) => destroys !== undefined) && { destroys: 'delete' }),
+    result: () => ({
+      ok: true,
+      message: results()
+        .map(({ message }) => message)
+        .join('\n'),
+      deletedDisks: results().flatMap(({ deletedDisks = [] }) => deletedDisks),
+    }),
+  };
+}
+
+export async function planDeletion(inventory: Inventory, name: string, keepDisks: boolean): Promise<Plan> {
   const present = await findGuest(inventory, name);
   requireNotHeld(present);
   const record = currentRecord(inventory, name, present);
   if (record === undefined && present === undefined) fail(`there is no guest ${name}; see picket guest list`);
+  const clearing = await clearWarning(inventory, name);
   if (record === undefined)
-    return { steps: idleSteps(inventory, name, []), result: success(`${name} has no snapshot`) };
+    return {
+      steps: [...clearing, ...idleSteps(inventory, name, [])],
+      result: success(`${name} has no snapshot`),
+    };
   const { state, isReverted, inactive, time } = record;
   if (!keepDisks && disksOf(inventory, inactive).length < inactive.disks.length) requireAllPools(inventory);
   const doomed = keepDisks ? [] : deletableDisks(inventory, name, record);
@@ -59,6 +103,8 @@ export async function planSnapshotDelete(cluster: Cluster, name: string, keepDis
   const tag = snapshotTag(name);
   return {
     steps: [
+      ...stopCopy(inventory, name, record),
+      ...clearing,
       ...doomed
         .filter((disk) => !hasTag(disk, tag))
         .map((disk) => ({

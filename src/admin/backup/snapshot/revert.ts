@@ -2,6 +2,7 @@
  * `picket guest revert`: the switch of a rollback, between the two sets of a snapshot. Both sets are recorded before the
  * guest leaves cluster.xml, so an interrupted switch can be finished in either direction.
  */
+
 import { withAbsentNodes } from '#src/admin/storage/absent-nodes.ts';
 import { parseDefinition, withDisks, withoutDisks } from '#src/admin/storage/copies/definition.ts';
 import { readFirmwareFiles } from '#src/admin/storage/copies/firmware-files.ts';
@@ -43,6 +44,7 @@ import {
   planRollback,
   presentDefinition,
 } from '../restore/rollback.ts';
+import { isBeingCopied } from './copy-lock.ts';
 import { requireIdle } from './delete.ts';
 import { idleEdit, idleResources, idleSteps } from './idle-service.ts';
 import {
@@ -77,9 +79,13 @@ export async function planRevert(cluster: Cluster, name: string, request: Revert
   const { leaving, ...record } =
     currentRecord(inventory, name, present) ??
     fail(`${name} has no snapshot. To return to a backup, use picket guest restore`);
+  if (await isBeingCopied(inventory, name, record))
+    fail(
+      `the snapshot of ${name} is still being copied. Try again when picket status no longer shows the copy`,
+    );
   if (record.state !== 'ready')
     fail(
-      `the snapshot of ${name} is incomplete, because a command was interrupted. To delete it, run: picket guest snapshot ${name} --delete`,
+      `the snapshot of ${name} is incomplete, because its copy or deletion was interrupted. To delete it, run: picket guest snapshot ${name} --delete`,
     );
   const { inactive } = record;
   const isThere = record.isReverted === (request.undo !== true);

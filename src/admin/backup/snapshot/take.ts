@@ -1,220 +1,227 @@
-/** `picket guest snapshot`: copies one point in time of a guest to new disks. It is usable only once its record is `ready`. */
-import { parseDefinition } from '#src/admin/storage/copies/definition.ts';
-import { onNewDisks } from '#src/admin/storage/copies/guest-copy.ts';
-import { type Disk, INCOMPLETE } from '#src/admin/storage/designs/design.ts';
-import { stemOf } from '#src/admin/storage/disk-names.ts';
-import { diskName, planDisks } from '#src/admin/storage/guest-disks.ts';
-import { convertImage } from '#src/admin/storage/images/convert.ts';
-import { choosePool, type Inventory, requireDisk, takeInventory } from '#src/admin/storage/inventory.ts';
-import { type Cluster, fail, namesOf, UNLIMITED } from '#src/admin/storage/node.ts';
-import { type Plan, type Report, runAll, type Step } from '#src/admin/storage/plan.ts';
-import { localNodesIn, type Placement } from '#src/admin/storage/scope.ts';
-import {
-  deletionAdvice,
-  diskId,
-  type SnapshotRecord,
-  storeSnapshot,
-} from '#src/admin/storage/snapshot-record.ts';
-import { MIB, sizeText } from '#src/admin/storage/values.ts';
-import { sameJson } from '#src/base/json.ts';
-import { renderTree } from '#src/base/xml/tree.ts';
-import { dataDisks } from '../restore/present-disks.ts';
-import { diskAt, type PresentGuest, poolOf, requirePlaceFor } from '../restore/rollback.ts';
-import { savedFirmware } from '../restore/saved-firmware.ts';
-import type { Export, ExportedFile } from '../source/protocol.ts';
-import { deletableDisks, planSnapshotDelete, requireIdle } from './delete.ts';
+/**
+ * `picket guest snapshot`: creates the disks, and starts a background copy on each guest's node. Whatever is likely to
+ * fail precedes the point in time, because the operator relies on the snapshot from then on.
+ */
+import { choosePool, type Inventory, takeInventory } from '#src/admin/storage/inventory.ts';
+import { type Cluster, fail, namesOf } from '#src/admin/storage/node.ts';
+import { execute, type Plan, type Report, runAll, type Step, success } from '#src/admin/storage/plan.ts';
+import { deletionAdvice, type SnapshotRecord, storeSnapshot } from '#src/admin/storage/snapshot-record.ts';
+import { sizeText } from '#src/admin/storage/values.ts';
+import { errorMessage } from '#src/base/ports.ts';
+import { forEachLimited } from '#src/base/queue.ts';
+import { upgradeRefusal } from '#src/conditions/upgrade.ts';
+import { guestsOf } from '#src/config/guests.ts';
+import type { PresentGuest } from '../restore/rollback.ts';
+import type { Export } from '../source/protocol.ts';
+import type { CopyOrder, PointInTime } from './copy.ts';
+import { copyPermit, isBeingCopied } from './copy-lock.ts';
+import { clearWarning, planDeletion } from './delete.ts';
 import { idleResources, idleSteps } from './idle-service.ts';
-import {
-  currentRecord,
-  disksOf,
-  encodeFirmware,
-  findGuest,
-  recordSteps,
-  requireNotHeld,
-  snapshotTag,
-} from './sets.ts';
+import { type Preparation, planPreparation, type SnapshotPlacement, sizeOf } from './prepare.ts';
+import { currentRecord, disksOf, findGuest, recordSteps, requireNotHeld } from './sets.ts';
 
-/** The guest, as `withExport` provides it. */
-export interface SnapshotSource {
-  preview(): Promise<Pick<Export, 'disks' | 'warnings'>>;
-  /** Resolves only if `work` has read one point in time. */
-  read(
-    work: (exported: Export, socket: string) => Promise<void>,
-    report: Report,
-    signal?: AbortSignal,
-  ): Promise<Export>;
+type Preview = Pick<Export, 'disks' | 'warnings'> & { readonly node: string };
+
+export interface Copier {
+  preview(guest: string): Promise<Preview>;
+  /** Resolves at the point in time. The copy then continues without this command. */
+  start(order: CopyOrder, node: string): Promise<PointInTime>;
 }
 
+/** The progress of one guest. A failure ends it, and leaves the other guests unaffected. */
+interface Job {
+  readonly name: string;
+  planned?: { readonly present: PresentGuest; readonly preview: Preview; preparation: Preparation };
+  /** Completes what an interrupted command has left undone for an existing snapshot. */
+  repairs?: readonly Step[];
+  point?: PointInTime;
+  error?: string;
+}
+
+/** sshd refuses some logins if more than ten are pending. */
+const CONCURRENT = 4;
+
+/** Without `names`, all guests are selected. */
 export async function planSnapshot(
   cluster: Cluster,
-  name: string,
-  source: SnapshotSource,
-  request: Pick<Placement, 'pool' | 'link'>,
+  names: readonly string[] | undefined,
+  copier: Copier,
+  request: SnapshotPlacement,
 ): Promise<Plan> {
+  const refusal = upgradeRefusal('Taking a snapshot', (await cluster.client.status()).nodesToUpgrade);
+  if (refusal !== undefined) fail(refusal);
   const inventory = await takeInventory(cluster);
-  const { clock, local } = inventory;
+  const jobs = [...new Set(names ?? guestsOf(inventory.config).keys())].map((name): Job => ({ name }));
+  if (jobs.length === 0) fail('the cluster has no guests');
+  await forEachLimited(jobs, CONCURRENT, (job) =>
+    planJob(inventory, job, copier, request).catch((error: unknown) => {
+      if (jobs.length === 1) throw error;
+      job.error = errorMessage(error);
+    }),
+  );
+  const planned = jobs.flatMap((job) => (job.planned === undefined ? [] : [{ job, ...job.planned }]));
+  requireRoom(
+    inventory,
+    planned.map(({ preparation }) => preparation),
+  );
+
+  async function attempt(
+    job: Job,
+    signal: AbortSignal | undefined,
+    work: () => Promise<void>,
+  ): Promise<void> {
+    try {
+      signal?.throwIfAborted();
+      if (job.error === undefined) await work();
+    } catch (error) {
+      signal?.throwIfAborted();
+      job.error = errorMessage(error);
+    }
+  }
+
+  const creations = planned.map(({ job, preparation: { disks } }, index) => ({
+    text: `Create ${namesOf(disks)} (${sizeText(sizeOf(disks))}) for the snapshot of ${job.name}`,
+    run: (report: Report, signal?: AbortSignal) =>
+      attempt(job, signal, () =>
+        createDisks(inventory, job, index === 0 ? undefined : request, report, signal),
+      ),
+  }));
+  const start: Step = {
+    text: `Take the point in time of ${namesOf(planned.map(({ job }) => job))}, and start the copy in the background`,
+    async run(report, signal) {
+      await forEachLimited(planned, CONCURRENT, ({ job }) =>
+        attempt(job, signal, () => startCopy(inventory, job, copier, report)),
+      );
+      for (const { job } of planned)
+        if (job.error !== undefined)
+          await discard(inventory, job.name).catch((error: unknown) => {
+            job.error += `\nThe rollback also failed: ${errorMessage(error)}`;
+          });
+    },
+  };
+  return {
+    steps: [
+      ...jobs.flatMap(({ repairs = [] }) => repairs),
+      ...creations,
+      ...(planned.length > 0 ? [start] : []),
+    ],
+    warnings: jobs.flatMap(({ name, planned, error }) => {
+      if (jobs.length === 1) return planned?.preview.warnings ?? [];
+      return (planned?.preview.warnings ?? [`no snapshot is taken: ${error}`]).map(
+        (text) => `${name}: ${text}`,
+      );
+    }),
+    result: () => resultOf(jobs),
+  };
+}
+
+async function planJob(
+  inventory: Inventory,
+  job: Job,
+  copier: Copier,
+  request: SnapshotPlacement,
+): Promise<void> {
+  const { name } = job;
   const present =
     (await findGuest(inventory, name)) ?? fail(`there is no guest ${name}; see picket guest list`);
   requireNotHeld(present);
   const earlier = currentRecord(inventory, name, present);
-  if (earlier?.state === 'ready') return existingSnapshot(inventory, present, earlier);
-  const { stored = fail(`the cluster has no definition of ${name}. Start the guest once, and try again`) } =
-    present;
-  parseDefinition(Buffer.from(stored), `the definition of ${name}`);
-  const nodes = localNodesIn(inventory, present.service);
-
-  const preview = await source.preview();
-  const own = dataDisks(stored).flatMap((drive) => diskAt(inventory, drive.source)?.name ?? []);
-  const pool = choosePool(inventory, request.pool ?? poolOf(inventory, own)).name;
-  const leftovers = earlier === undefined ? [] : deletableDisks(inventory, name, earlier);
-  const base = freeBase(inventory, name, leftovers);
-  const wanted = preview.disks.map(({ target, virtualSize }, index) => ({
-    target,
-    virtualSize,
-    name: diskName(base, index),
-    id: diskId({ pool, name: diskName(base, index) }),
-    size: Math.ceil(virtualSize / MIB) * MIB,
-    tag: snapshotTag(name),
-  }));
-  if (
-    earlier?.state === 'deleting' ||
-    leftovers.some((disk) => !wanted.some(({ id }) => id === diskId(disk)))
-  )
-    fail(
-      `an interrupted command has left a part of a snapshot. To delete it, run: picket guest snapshot ${name} --delete`,
-    );
-  for (const disk of leftovers) requireIdle(inventory, name, disk);
-  // The first steps mark the leftovers as incomplete, so they are created again, and read as zeros.
-  const marked = inventory.disks.map((disk) =>
-    leftovers.includes(disk) ? { ...disk, tags: disk.tags.map((tags) => [...tags, INCOMPLETE]) } : disk,
-  );
-  const disks = await planDisks(
-    { ...inventory, disks: marked },
-    nodes,
-    wanted,
-    { ...request, pool, domain: present.service.domain, nodes: present.service.nodes },
-    false,
-  );
-  requirePlaceFor(present.service, disks.service);
-
-  let record: SnapshotRecord = {
-    format: 1,
-    state: 'copying',
-    time: '',
-    consistency: '',
-    isReverted: false,
-    inactive: {
-      definition: '',
-      tpm: {},
-      disks: wanted.map(({ target, id }) => ({ target, id, counterpart: '' })),
-      wasUsed: false,
-    },
-  };
-  const store = (): Promise<void> => storeSnapshot(inventory, name, record);
-
-  async function copy(report: Report, signal?: AbortSignal): Promise<void> {
-    const current = await takeInventory(inventory);
-    const copies = wanted.map((one) => ({ ...one, disk: requireDisk(current, one.id) }));
-    await disks.setTag(INCOMPLETE, true);
-    for (const { disk } of copies) await disk.setWritable?.(true, report);
-    async function work(exported: Export, socket: string): Promise<void> {
-      const sizes = (all: Export['disks']): unknown =>
-        all.map(({ target, virtualSize }) => [target, virtualSize]);
-      if (!sameJson(sizes(exported.disks), sizes(preview.disks)))
-        fail(`the disks of ${name} have changed since the plan was made`);
-      for (const { target, virtualSize: size, disk } of copies) {
-        report(`copying ${target} (${sizeText(size)}) as of ${exported.time}`);
-        const source = `nbd+unix:///${target}?socket=${socket}`;
-        await convertImage(clock, local, { source, target: disk.path, format: 'raw', size }, report);
-        await local.run(['sync', '--data', disk.path], UNLIMITED);
-      }
-    }
-    const exported = await source.read(work, report, signal);
-    for (const warning of exported.warnings)
-      if (!preview.warnings.includes(warning)) report(`Warning: ${warning}`);
-    for (const { disk } of copies) await disk.setWritable?.(false, report);
-    await disks.setTag(INCOMPLETE, false);
-    record = await completed(current, record, exported, report);
+  // An existing snapshot is a failure, because a script would otherwise continue with an outdated one.
+  if (earlier?.state === 'ready') {
+    job.error = `${name} already has a snapshot of ${earlier.time}${earlier.isReverted ? ', and was reverted to it' : ''}, so no new one was taken. ${deletionAdvice(name)}`;
+    job.repairs = await repairSteps(inventory, present, earlier);
+  } else if (await isBeingCopied(inventory, name, earlier))
+    job.error = `${name} already has a snapshot that is being copied, so no new one was taken. To delete it, run: picket guest snapshot ${name} --delete`;
+  else {
+    const preview = await copier.preview(name);
+    job.planned = {
+      present,
+      preview,
+      preparation: await planPreparation(inventory, present, preview.disks, request),
+    };
   }
-
-  const steps: readonly Step[] = [
-    ...leftovers.map((disk) => ({
-      text: `Discard the interrupted copy on ${disk.name}`,
-      run: () => disk.setTag(INCOMPLETE, true),
-    })),
-    { text: `Reserve ${namesOf(wanted)} for the snapshot`, run: store },
-    ...disks.steps,
-    {
-      text: `Copy one point in time of ${name} to ${namesOf(wanted)}`,
-      run: copy,
-      commits: true,
-      undo: async () => runAll((await planSnapshotDelete(cluster, name)).steps),
-    },
-    { text: 'Save the definition and the firmware state on all nodes', run: store, commits: true },
-    ...idleSteps(inventory, name, disks.service.drbd, present.service),
-  ];
-  return {
-    steps,
-    warnings: preview.warnings,
-    result: () => ({
-      ok: true,
-      message: [
-        `The snapshot of ${name} has the state of ${record.time} (${record.consistency}), on ${namesOf(wanted)}`,
-        `To return to it, run: picket guest revert ${name}`,
-        `To delete it, run: picket guest snapshot ${name} --delete`,
-      ].join('\n'),
-      time: record.time,
-      consistency: record.consistency,
-      disks: wanted.map((one) => one.name),
-    }),
-  };
 }
 
-/** This is a failure, because a script would otherwise continue with an outdated snapshot. */
-function existingSnapshot(
+async function repairSteps(
   inventory: Inventory,
   { name, service }: PresentGuest,
   record: SnapshotRecord,
-): Plan {
-  const message = `${name} already has a snapshot of ${record.time}${record.isReverted ? ', and was reverted to it' : ''}, so no new one was taken. ${deletionAdvice(name)}`;
-  return {
-    steps: [
-      ...recordSteps(inventory, name, record, 'Save the existing snapshot on all nodes'),
-      ...idleSteps(inventory, name, idleResources(disksOf(inventory, record.inactive)), service),
-    ],
-    result: () => ({ ok: false, message }),
-  };
+): Promise<readonly Step[]> {
+  return [
+    ...recordSteps(inventory, name, record, 'Save the existing snapshot on all nodes'),
+    ...idleSteps(inventory, name, idleResources(disksOf(inventory, record.inactive)), service),
+    ...(await clearWarning(inventory, name)),
+  ];
 }
 
-function freeBase({ disks, nodes }: Inventory, guest: string, leftovers: readonly Disk[]): string {
-  const taken = [...disks, ...nodes.flatMap(({ volumes }) => volumes)]
-    .filter(({ name }) => !leftovers.some((disk) => disk.name === name))
-    .map(({ name }) => name.replace(/-disk\d+$/, ''));
-  for (let number = 1; ; number++) {
-    const base = `${stemOf(guest)}-s${number}`;
-    if (!taken.includes(base)) return base;
+/** A pool checks only the disks of one guest. */
+function requireRoom(inventory: Inventory, preparations: readonly Preparation[]): void {
+  for (const [pool, all] of Map.groupBy(preparations, (one) => one.pool)) {
+    const { free } = choosePool(inventory, pool);
+    const needed = all.reduce((sum, one) => sum + one.needed, 0);
+    if (all.length > 1 && needed > free)
+      fail(
+        `${pool} has ${sizeText(free)} free, but the snapshots require ${sizeText(needed)}. Select fewer guests, or remove unused disks`,
+      );
   }
 }
 
-async function completed(
+/** With `request`, the disks are planned again, because their names, minors and ports depend on those of the previous guests. */
+async function createDisks(
   inventory: Inventory,
-  record: SnapshotRecord,
-  { files, time, consistency }: Export,
+  { planned }: Job,
+  request: SnapshotPlacement | undefined,
   report: Report,
-): Promise<SnapshotRecord> {
-  const read = (file: ExportedFile | undefined): Buffer => Buffer.from(file?.base64 ?? '', 'base64');
-  const definition = read(files.find(({ role }) => role === 'definition'));
-  const originals = dataDisks(String(definition));
-  const { disks } = record.inactive;
-  const paths = new Map(disks.map(({ target, id }) => [target, requireDisk(inventory, id).path]));
-  const inactive = {
-    definition: renderTree(onNewDisks(inventory, parseDefinition(definition, 'the export'), paths, report)),
-    ...encodeFirmware(await savedFirmware(files, read, 'the export')),
-    disks: disks.map((disk) => ({
-      ...disk,
-      counterpart: originals.find(({ target }) => target === disk.target)?.source ?? '',
-    })),
-    wasUsed: false,
-  };
-  return { ...record, state: 'ready', time, consistency, inactive };
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  if (planned === undefined) return;
+  if (request !== undefined) {
+    const current = await takeInventory(inventory, inventory.guests);
+    planned.preparation = await planPreparation(current, planned.present, planned.preview.disks, request);
+  }
+  await execute({ steps: planned.preparation.steps, result: success('') }, report, undefined, signal);
+}
+
+async function startCopy(inventory: Inventory, job: Job, copier: Copier, report: Report): Promise<void> {
+  const { name: guest, planned } = job;
+  if (planned === undefined) return;
+  const { node, disks, warnings } = planned.preview;
+  const id = Buffer.from(inventory.random.bytes(8)).toString('hex');
+  await storeSnapshot(inventory, guest, { ...planned.preparation.record, copiedBy: node });
+  await inventory.nodes.find(({ name }) => name === node)?.write(copyPermit(guest), id);
+  job.point = await copier.start({ guest, id, disks }, node);
+  for (const warning of job.point.warnings)
+    if (!warnings.includes(warning)) report(`Warning: ${guest}: ${warning}`);
+}
+
+async function discard(inventory: Inventory, name: string): Promise<void> {
+  await runAll((await planDeletion(await takeInventory(inventory, inventory.guests), name, false)).steps);
+}
+
+function resultOf(jobs: readonly Job[]): ReturnType<Plan['result']> {
+  const guests = jobs.map(({ name: guest, planned, point, error }) =>
+    point === undefined || planned === undefined
+      ? { guest, ok: false as const, error }
+      : {
+          guest,
+          ok: true as const,
+          time: point.time,
+          consistency: point.consistency,
+          disks: planned.preparation.disks.map(({ name }) => name),
+        },
+  );
+  const [first] = guests;
+  const only = guests.length === 1 ? first : undefined;
+  const lines = guests.map((one) => {
+    if (!one.ok) return only === undefined ? `No snapshot of ${one.guest}: ${one.error}` : one.error;
+    return `The snapshot of ${one.guest} has the state of ${one.time} (${one.consistency}), on ${one.disks.join(', ')}`;
+  });
+  const advice = [
+    'You can upgrade and reboot the guest now. Do not power it off until picket status no longer shows the copy.',
+    `To return to a snapshot, run: picket guest revert ${only?.guest ?? 'NAME'}`,
+    `To delete it, run: picket guest snapshot ${only?.guest ?? 'NAME'} --delete`,
+  ];
+  const message = [...lines, ...(guests.some(({ ok }) => ok) ? advice : [])].join('\n');
+  const result = { ...only, ok: guests.every(({ ok }) => ok), message, guests };
+  return result;
 }

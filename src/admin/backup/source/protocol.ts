@@ -20,6 +20,8 @@ export interface ExportRequest {
   readonly stopped?: StoppedGuest;
   /** The services that provide shared storage to a stopped guest on this node. */
   readonly storage?: readonly string[];
+  /** A failed check does not restart the guest during the export, because an upgrade that hangs it is the reason for a snapshot. */
+  readonly isSnapshot?: boolean | undefined;
   readonly dryRun: boolean;
   /** Without this, the helper does not touch the guest's bitmaps. */
   readonly tracking?: TrackingRequest | undefined;

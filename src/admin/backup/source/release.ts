@@ -92,7 +92,8 @@ export async function release(context: Context, timeout: Millis): Promise<void> 
       await pause(clock, backoff(FIRST_PAUSE_MS, LONGEST_PAUSE_MS, attempt));
     }
   }
-  const excusedUntil = record.mayBeFrozen ? bootTime(clock) + AFTER_THAW_MS : record.excusedUntil;
+  const latest = bootTime(clock) + AFTER_THAW_MS;
+  const excusedUntil = record.mayBeFrozen ? latest : Math.min(latest, record.excusedUntil);
   await writeRecord(context, { ...record, phase: 'over', mayBeFrozen: false, excusedUntil });
 }
 

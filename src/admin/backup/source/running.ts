@@ -22,6 +22,7 @@ import { divertErrors } from './scratch-errors.ts';
 const DOMAIN_DIRECTORIES = '/var/lib/libvirt/qemu';
 /** The sum of the timeouts of the freeze, the start of the job, and the thaw. */
 const STARTING_MS: Millis = 180_000;
+const SNAPSHOT_MS: Millis = 86_400_000;
 
 /** The caller must call `release`, even if this fails. */
 export async function exportRunning(context: Context, request: ExportRequest): Promise<Source> {
@@ -108,11 +109,12 @@ export async function exportRunning(context: Context, request: ExportRequest): P
     for (const file of scratchFiles) flushes.push(await files.watchWrites(file));
     const firmware = await firmwareFiles(files, live);
     const isFrozen = freeze !== undefined && (await thaw(context)) && freeze.code === 0;
+    const afterThaw = hasAgent ? AFTER_THAW_MS : 0;
     await writeRecord(context, {
       ...record,
       phase: 'copying',
       mayBeFrozen: false,
-      excusedUntil: excused(hasAgent ? AFTER_THAW_MS : 0),
+      excusedUntil: excused(request.isSnapshot ? SNAPSHOT_MS : afterThaw),
     });
     await divertErrors(context, fileOf).catch((error: unknown) =>
       warnings.push(

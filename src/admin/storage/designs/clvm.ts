@@ -71,7 +71,7 @@ function poolOf(survey: Survey, group: SharedGroup): Pool {
     design: 'clvm',
     free: group.free,
     isOwned: true,
-    async create({ name, size, tags, fill }) {
+    async create({ name, size, tags, fill, overwritten: start = 0 }) {
       const id = `${group.name}/${name}`;
       requireSpace(local, group, size - (local.volumes.find((one) => one.id === id)?.size ?? 0));
       const steps: Step[] = [
@@ -79,7 +79,11 @@ function poolOf(survey: Survey, group: SharedGroup): Pool {
           text: `Create the shared volume ${id} (${sizeText(size)})`,
           run: () => createVolume(local, group.name, name, size, tags),
         },
-        { text: `Zero ${id}`, isLong: true, run: (report) => zeroVolume(clock, local, id, { report }) },
+        {
+          text: `Zero ${start > 0 ? 'the end of ' : ''}${id}`,
+          isLong: true,
+          run: (report) => zeroVolume(clock, local, id, { start, report }),
+        },
         ...(fill?.(`/dev/${id}`) ?? []),
         ...deactivation([local], id),
       ];

@@ -60,8 +60,11 @@ export interface Disk extends DiskHandle {
   isUsedBy(resource: ResourceConfig): boolean;
   /** The size as a guest on that node would see it now. */
   currentSize(node: Node): Promise<number>;
-  /** Opens or closes a disk that is not in cluster.xml for writes on the local node. A file needs neither. */
-  setWritable?(isWritable: boolean, report: Report): Promise<unknown>;
+  /**
+   * Opens or closes a disk that is not in cluster.xml for writes on the local node. A file needs neither. With `report`,
+   * closing waits until all copies have the data.
+   */
+  setWritable?(isWritable: boolean, report?: Report): Promise<unknown>;
   /** These methods throw if the operation is unsafe or impossible. */
   growth(size: number): Promise<readonly Step[]>;
   removal(): Promise<readonly Step[]>;
@@ -79,6 +82,8 @@ export interface NewDisk {
   readonly link?: string | undefined;
   /** Whether DRBD allows two permanent Primaries. */
   readonly isShared?: boolean;
+  /** The caller overwrites this many bytes later, so they are not zeroed. The disk stays incomplete until the caller is done. */
+  readonly overwritten?: number | undefined;
   /** Returns the steps that write the initial content, during which the disk is writable on the local node. */
   readonly fill?: ((path: string) => readonly Step[]) | undefined;
 }

@@ -45,7 +45,7 @@ export function drbdPools(survey: Survey): readonly Pool[] {
 
 async function create(survey: Survey, group: string, disk: NewDisk): ReturnType<Pool['create']> {
   const { local, clock } = survey;
-  const { name, size, nodes, fill } = disk;
+  const { name, size, nodes, fill, overwritten = 0 } = disk;
   const absent = absentNodes(survey, disk.scope ?? {});
   const [peer] = absent;
   const tags = peer === undefined ? disk.tags : [...disk.tags, SINGLE, PENDING];
@@ -99,10 +99,10 @@ async function create(survey: Survey, group: string, disk: NewDisk): ReturnType<
   // This can take hours, so it follows the steps that are likely to fail. All copies are Inconsistent until then.
   const zeroing = onEach(
     nodes,
-    `Zero ${id}`,
+    `Zero ${overwritten > 0 ? 'the end of ' : ''}${id}`,
     async (node, report) => {
       const end = (await deviceSize(node, minor)) || fail(`DRBD ${name} has no disk on ${node.name}`);
-      await zeroVolume(clock, node, id, { end, report });
+      await zeroVolume(clock, node, id, { start: overwritten, end, report });
     },
     { isLong: true },
   );

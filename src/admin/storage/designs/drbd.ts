@@ -96,7 +96,8 @@ async function diskOf(survey: Survey, resource: Resource): Promise<Disk> {
       if (isWritable) return survey.local.run(['drbdadm', 'primary', name]);
       await demote(survey, survey.local, name);
       const minors = partsOn(survey.local).map(({ minor }) => minor);
-      for (const copy of copies) await followResync(survey, copy, name, minors, report);
+      if (report !== undefined)
+        for (const copy of copies) await followResync(survey, copy, name, minors, report);
       return undefined;
     },
     growth: async (wanted) => (wanted <= size ? [] : planGrowth(survey, resource, wanted)),

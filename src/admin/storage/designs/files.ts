@@ -95,7 +95,7 @@ function poolOf(system: Listed): Pool {
     design: system.design,
     free: system.free,
     isOwned: true,
-    async create({ name, size, tags, nodes, fill }) {
+    async create({ name, size, tags, nodes, fill, overwritten }) {
       await system.requireMounted?.(nodes);
       const handle = handleOf(system, name);
       const { path } = handle;
@@ -108,11 +108,12 @@ function poolOf(system: Listed): Pool {
         if (system.design === 'directory')
           await settled(nodes.map((node) => node.attempt(['ls', system.directory])));
       }
+      const allocate = allocation(system, path, 0, size);
       return {
         ...handle,
         steps: [
           { text: `Create ${path}`, run: createFile },
-          allocation(system, path, 0, size),
+          ...(system.design === 'gfs2' && overwritten !== undefined ? [] : [allocate]),
           ...(fill?.(path) ?? []),
         ],
       };

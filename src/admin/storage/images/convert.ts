@@ -14,17 +14,25 @@ export interface Conversion {
   readonly size: number;
 }
 
-/** The target must contain only zeros. */
+interface ConversionOptions {
+  /** By default, the target must contain only zeros. */
+  readonly isZeroed?: boolean;
+  /** The command that runs qemu-img. */
+  readonly wrapper?: readonly string[];
+  readonly onProgress?: (fraction: number) => void;
+}
+
 export async function convertImage(
   clock: Clock,
   node: Node,
   { source, target, format, size }: Conversion,
   report: Report,
+  { isZeroed = true, wrapper = [], onProgress }: ConversionOptions = {},
 ): Promise<void> {
-  const options = ['-n', '--target-is-zero', '-t', 'none', '-f', format, '-O', 'raw'];
+  const options = ['-n', ...(isZeroed ? ['--target-is-zero'] : []), '-t', 'none', '-f', format, '-O', 'raw'];
   await node.run(
-    ['qemu-img', 'convert', '-p', ...options, source, target],
-    withProgress(clock, report, size),
+    [...wrapper, 'qemu-img', 'convert', '-p', ...options, source, target],
+    withProgress(clock, report, size, onProgress),
   );
 }
 
@@ -46,13 +54,20 @@ export async function compareImage(
   );
 }
 
-function withProgress(clock: Clock, report: Report, size: number): RunOptions {
+function withProgress(
+  clock: Clock,
+  report: Report,
+  size: number,
+  onProgress?: ConversionOptions['onProgress'],
+): RunOptions {
   const meter = progressMeter(clock, report, size);
   return {
     ...UNLIMITED,
     onProgress(line) {
       const percent = /\(([\d.]+)\/100%\)/.exec(line)?.[1];
-      if (percent !== undefined) meter(size * (1 - Number(percent) / 100));
+      if (percent === undefined) return;
+      meter(size * (1 - Number(percent) / 100));
+      onProgress?.(Number(percent) / 100);
     },
   };
 }

@@ -5,7 +5,7 @@ import { repeated, runPlanned } from '../storage/options.ts';
 
 const FROM = 'directory on this node, or restic:REPOSITORY (default: the target of the schedule)';
 
-const EITHER = 'specify either the names of guests or --all';
+export const EITHER = 'specify either the names of guests or --all';
 
 export function declareBackup(program: CliCommand, guest: CliCommand): void {
   withSettings(
@@ -53,15 +53,17 @@ export function declareBackup(program: CliCommand, guest: CliCommand): void {
     .description('export a guest for the backup command on standard input')
     .option('--release <guest>', 'wait for the helper to exit, then abort its job and thaw the guest')
     .option('--worker', 'write to the target for the backup command')
+    .option('--snapshot', 'copy a guest to the disks of its snapshot')
     .option('--scheduled', 'perform the run of picket-backup.service')
     .option('--test', 'test the settings on standard input')
     .option('--unit-result', 'report an early failure of picket-backup.service')
-    .handle(async ({ release, worker, scheduled, test, unitResult }, command) => {
+    .handle(async ({ release, worker, snapshot, scheduled, test, unitResult }, command) => {
       if (release !== undefined)
         return (await import('#src/admin/backup/source/release.ts')).guard(release).then(() => 0);
       if (process.stdin.isTTY)
         throw new CliError('this command is internal; see picket guest backup --help', 2);
       if (worker) return withClient(command, (await import('./worker-command.ts')).serveWorker);
+      if (snapshot) return withClient(command, (await import('./snapshot-copier.ts')).serveSnapshot);
       if (scheduled) return withClient(command, (await import('./scheduled-command.ts')).runSchedule);
       if (test) return withClient(command, (await import('./test-command.ts')).testSettings);
       if (unitResult) {

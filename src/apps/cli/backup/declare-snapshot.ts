@@ -1,10 +1,14 @@
 /** Declares `picket guest snapshot` and `picket guest revert`. */
+
 import { InvalidArgumentError } from 'commander';
 import { durationHelp, parseDuration } from '#src/base/duration.ts';
 import type { Millis } from '#src/base/ports.ts';
 import { CliError } from '../shared/run.ts';
-import { type CliCommand, planned } from '../shared/subcommand.ts';
+import { waitForSnapshot } from '../shared/snapshot-wait.ts';
+import { type CliCommand, planned, withClient } from '../shared/subcommand.ts';
 import { file, LINK, runPlanned } from '../storage/options.ts';
+import type { Planner } from '../storage/run-plan.ts';
+import { EITHER } from './declare-backup.ts';
 
 function duration(text: string): Millis {
   const time = parseDuration(text, 'plain');
@@ -13,8 +17,9 @@ function duration(text: string): Millis {
 }
 
 export function declareSnapshot(guest: CliCommand): void {
-  planned(guest, 'snapshot <name>', 'copy a guest to spare disks, so that a change can be undone')
-    .example('guest snapshot web0')
+  planned(guest, 'snapshot [name...]', 'copy guests to spare disks, so that a change can be undone')
+    .example('guest snapshot web0', 'guest snapshot --all')
+    .option('--all', 'select all guests')
     .option('--pool <name>', "volume group or GFS2 mount point for the copy (default: the guest's pool)")
     .option('--link <name>', LINK)
     .option(
@@ -24,18 +29,22 @@ export function declareSnapshot(guest: CliCommand): void {
     )
     .option('--delete', 'delete the snapshot, or the disks that the guest left in a revert')
     .option('--keep-disks', 'with --delete, keep those disks as ordinary unused disks')
-    .handle(async (name, options, command) => {
+    .handle(async (names, options, command) => {
+      if (names.length > 0 === (options.all === true)) throw new CliError(EITHER, 2);
+      const selected = options.all === true ? undefined : names;
+      const run = (planner: Planner) =>
+        runPlanned(command, planner, 'change', selected?.join(' ') ?? '--all');
       if (options.delete === true) {
         if ((options.pool ?? options.link ?? options.scratch) !== undefined)
           throw new CliError('--delete cannot be combined with --pool, --link or --scratch', 2);
         const { planSnapshotDelete } = await import('#src/admin/backup/snapshot/delete.ts');
-        return runPlanned(command, (cluster) => planSnapshotDelete(cluster, name, options.keepDisks));
+        return run((cluster) => planSnapshotDelete(cluster, selected, options.keepDisks));
       }
       if (options.keepDisks === true) throw new CliError('--keep-disks requires --delete', 2);
       const { planSnapshot } = await import('#src/admin/backup/snapshot/take.ts');
-      const { snapshotSource } = await import('./snapshot-source.ts');
-      return runPlanned(command, (cluster) =>
-        planSnapshot(cluster, name, snapshotSource(cluster, name, options.scratch), options),
+      const { createCopier } = await import('./snapshot-copier.ts');
+      return run((cluster) =>
+        planSnapshot(cluster, selected, createCopier(cluster, options.scratch), options),
       );
     });
 
@@ -53,6 +62,8 @@ export function declareSnapshot(guest: CliCommand): void {
     )
     .handle(async (name, options, command) => {
       const { planRevert } = await import('#src/admin/backup/snapshot/revert.ts');
+      if (options.dryRun !== true)
+        await withClient(command, (client) => waitForSnapshot(client, name).then(() => 0));
       return runPlanned(command, (cluster) => planRevert(cluster, name, options), 'change-degraded');
     });
 }

@@ -5,6 +5,7 @@ import { type ControlClient, createControlClient, DEFAULT_SOCKET } from '#src/ap
 import { ControlError } from '#src/api/client-error.ts';
 import { withCause } from './not-running.ts';
 import { explain } from './run.ts';
+import { waitForSnapshot } from './snapshot-wait.ts';
 import { socketPath } from './socket-path.ts';
 import { printJson } from './terminal.ts';
 
@@ -165,10 +166,16 @@ export const IF_NEEDED = [
 export let exitCode = 0;
 
 /** Runs work that needs the daemon. With --json, a failure is also printed as JSON. */
-export async function withClient(command: Command, work: Handler<[ControlClient]>): Promise<number> {
-  const { json, socket } = command.optsWithGlobals<{ readonly json?: boolean; readonly socket?: string }>();
+export async function withClient(
+  command: Command,
+  work: Handler<[ControlClient]>,
+  mayWait = true,
+): Promise<number> {
+  const { json, socket, dryRun } = command.optsWithGlobals<ChangeOptions & { readonly socket?: string }>();
   try {
-    return await work(createControlClient(socketPath(socket)));
+    return await work(
+      createControlClient(socketPath(socket), mayWait && !dryRun ? waitForSnapshot : undefined),
+    );
   } catch (thrown) {
     // The state of this host cannot explain why a daemon on a different socket is down.
     const error = socketPath(socket) === DEFAULT_SOCKET ? await withCause(thrown) : thrown;

@@ -19,17 +19,26 @@ const BUSY = '75';
 /** The wait outlasts the helper of a command whose node has crashed. */
 const WAIT_SECONDS = SILENCE_MS / 1_000 + 10;
 /** The operation record ends with a killed command, but this lock remains until its last program has finished. */
-const LOCK = ['flock', '--wait', `${WAIT_SECONDS}`, '--conflict-exit-code', BUSY, '/run/picket-storage.lock'];
+export const STORAGE_LOCK: readonly string[] = [
+  'flock',
+  '--wait',
+  `${WAIT_SECONDS}`,
+  '--conflict-exit-code',
+  BUSY,
+  '/run/picket-storage.lock',
+];
+
+export class StorageBusy extends CliError {}
 
 /**
- * `current` returns the cluster with its active configuration, and throws if a required node is offline. `locks` excludes
- * other storage commands.
+ * `current` returns the cluster with its active configuration, and throws if a required node is offline. `lock` is the command
+ * through which each node's helper holds a lock.
  */
 export async function withCluster<T>(
   client: ControlClient,
   access: Access,
   work: (current: () => Promise<Cluster>) => Promise<T>,
-  locks = false,
+  lock: readonly string[] = [],
 ): Promise<T> {
   if (process.getuid?.() !== 0) throw new CliError('this command must be run as root');
   const connections = new Map<string, RemoteConnection>();
@@ -52,7 +61,7 @@ export async function withCluster<T>(
     for (const node of configured.filter(({ name }) => members.includes(name)).sort((a, b) => a.id - b.id)) {
       const { links } = status.nodes.find(({ name }) => name === node.name) ?? {};
       const logins = node.name === status.node ? undefined : await loginsTo(node, links);
-      const connection = connections.get(node.name) ?? (await connect(node.name, logins, locks));
+      const connection = connections.get(node.name) ?? (await connect(node.name, logins, lock));
       connections.set(node.name, connection);
       nodes.push(createNode(node, connection));
     }
@@ -83,13 +92,9 @@ export async function withCluster<T>(
 async function connect(
   name: string,
   logins: readonly Login[] | undefined,
-  locks: boolean,
+  lock: readonly string[],
 ): Promise<RemoteConnection> {
-  const command = [
-    ...(locks ? LOCK : []),
-    logins === undefined ? commandFile('picket') : 'picket',
-    'storage-helper',
-  ];
+  const command = [...lock, logins === undefined ? commandFile('picket') : 'picket', 'storage-helper'];
   try {
     if (logins === undefined) return await openRemoteHost(asRoot(undefined, command, false));
     return await logIn(logins, process.stdin.isTTY, (login, mayAsk) =>
@@ -98,7 +103,7 @@ async function connect(
   } catch (error) {
     if (!(error instanceof HostError)) throw error;
     if (error.code === BUSY)
-      throw new CliError(
+      throw new StorageBusy(
         `the storage lock on ${name} is still held after ${WAIT_SECONDS} s. Another storage command is running or waiting at its prompt, or a program of an interrupted command has not exited yet. Try again when it has finished. To find the process, run there: lslocks | grep picket-storage`,
       );
     const reason = error.message.replace(/\.$/, '');

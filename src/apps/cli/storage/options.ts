@@ -16,7 +16,8 @@ export async function inSession(
 ): Promise<number> {
   const { withStorage } = await import('./run-plan.ts');
   const name = [command.parent?.name(), command.name(), subject].filter(Boolean).join(' ');
-  return withClient(command, (client) => withStorage(client, name, command.opts(), access, work));
+  // The copy of a snapshot needs the storage lock to finish, so a command that holds the lock must not wait for it.
+  return withClient(command, (client) => withStorage(client, name, command.opts(), access, work), false);
 }
 
 export async function runPlanned(

@@ -16,7 +16,7 @@ import { CliError } from '../shared/run.ts';
 import type { ChangeOptions } from '../shared/subcommand.ts';
 import { print, printError } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
-import { withCluster } from './connect.ts';
+import { STORAGE_LOCK, withCluster } from './connect.ts';
 
 export type Planner = (cluster: Cluster) => Promise<Plan>;
 
@@ -63,7 +63,7 @@ export function withStorage(
             pending = given;
           },
         }),
-      options.dryRun !== true,
+      options.dryRun === true ? [] : STORAGE_LOCK,
     ).finally(() => pending && cancel(client, pending));
   });
 }
@@ -71,7 +71,7 @@ export function withStorage(
 async function cancel(client: ControlClient, pending: NonNullable<Plan['pending']>): Promise<void> {
   try {
     const outcome = await whenInterrupted(pending.warning, () =>
-      withCluster(client, 'online', async (current) => pending.cancel(await current()), true),
+      withCluster(client, 'online', async (current) => pending.cancel(await current()), STORAGE_LOCK),
     );
     printError(outcome);
   } catch (error) {

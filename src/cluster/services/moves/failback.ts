@@ -88,7 +88,9 @@ export function createFailbackMoves(deps: MovingDeps, mover: Mover): FailbackMov
   }
 
   function isPostponed(service: ServiceConfig, to: NodeId): boolean {
-    return [service, ...index().together(service)].some((one) => deps.isUnfit?.(to, one));
+    return [service, ...index().together(service)].some(
+      (one) => deps.isUnfit?.(to, one) || deps.isBeingCopied?.(one),
+    );
   }
 
   function failbackAt(service: ServiceConfig, entry: ServiceEntry): Millis | undefined {

@@ -32,6 +32,8 @@ export interface MovingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'conf
    * it cannot.
    */
   readonly evacuationReason?: (service: ServiceConfig, from: NodeId, to: NodeId) => string | undefined;
+  /** Whether a move would end the copy of a snapshot. */
+  readonly isBeingCopied?: (service: ServiceConfig) => boolean;
   readonly ranks: (service: string, options?: RankOptions) => readonly NodeRank[];
   readonly migratable: (service: ServiceConfig) => Migratable;
   readonly apply: (service: string, event: ServiceEvent) => void;

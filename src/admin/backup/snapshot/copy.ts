@@ -1,0 +1,155 @@
+/** The background part of a snapshot: copies one point in time to the new disks, and only then makes them usable. */
+import { parseDefinition } from '#src/admin/storage/copies/definition.ts';
+import { onNewDisks } from '#src/admin/storage/copies/guest-copy.ts';
+import { type Disk, INCOMPLETE } from '#src/admin/storage/designs/design.ts';
+import { convertImage } from '#src/admin/storage/images/convert.ts';
+import { type Inventory, requireDisk, takeInventory } from '#src/admin/storage/inventory.ts';
+import { type Cluster, fail, UNLIMITED } from '#src/admin/storage/node.ts';
+import { runAll } from '#src/admin/storage/plan.ts';
+import { type SnapshotRecord, storeSnapshot } from '#src/admin/storage/snapshot-record.ts';
+import { sameJson } from '#src/base/json.ts';
+import { renderTree } from '#src/base/xml/tree.ts';
+import { guestsOf } from '#src/config/guests.ts';
+import { dataDisks } from '../restore/present-disks.ts';
+import { savedFirmware } from '../restore/saved-firmware.ts';
+import type { Export, ExportedFile } from '../source/protocol.ts';
+import { copyPermit } from './copy-lock.ts';
+import { idleResources, idleSteps } from './idle-service.ts';
+import { encodeFirmware } from './sets.ts';
+
+export interface CopyOrder {
+  readonly guest: string;
+  /** The content of the permit; see copy-lock.ts. */
+  readonly id: string;
+  /** The guest's disks when the plan was made, in the order of the record. */
+  readonly disks: Export['disks'];
+}
+
+export type PointInTime = Pick<Export, 'time' | 'consistency' | 'warnings'>;
+
+export interface CopyPorts {
+  /** Resolves only if `work` has read one point in time. */
+  read(work: (exported: Export, socket: string) => Promise<void>): Promise<Export>;
+  /** Runs `work` while no storage command is running. */
+  exclusively(work: (cluster: Cluster) => Promise<void>): Promise<void>;
+  started(point: PointInTime): void;
+  progress(fraction: number): void;
+}
+
+/** Each node copies one disk at a time, so that the guests keep a share of the disks and of the replication link. */
+const QUEUE = ['flock', '--no-fork', '/run/picket-snapshots.lock'];
+
+const quiet = (): void => {};
+
+/** The caller must hold the copy's lock. */
+export async function copySnapshot(cluster: Cluster, order: CopyOrder, ports: CopyPorts): Promise<void> {
+  const { copies } = await findCopies(cluster, order);
+  try {
+    for (const { disk } of copies) await disk.setWritable?.(true, quiet);
+    const exported = await ports.read(async (point, socket) => {
+      const sizes = (all: Export['disks']): unknown =>
+        all.map(({ target, virtualSize }) => [target, virtualSize]);
+      if (!sameJson(sizes(point.disks), sizes(order.disks)))
+        fail(`the disks of ${order.guest} have changed since the plan was made`);
+      ports.started(point);
+      await copyDisks(cluster, copies, socket, ports.progress);
+    });
+    await ports.exclusively((current) => complete(current, order, exported));
+  } catch (error) {
+    // An active volume would prevent the stop of its shared group.
+    for (const { disk } of copies) await disk.setWritable?.(false).catch(quiet);
+    throw error;
+  }
+}
+
+interface Copy {
+  readonly target: string;
+  readonly virtualSize: number;
+  readonly disk: Disk;
+}
+
+async function findCopies(
+  cluster: Cluster,
+  { guest, id, disks }: CopyOrder,
+): Promise<{
+  readonly inventory: Inventory;
+  readonly record: SnapshotRecord;
+  readonly copies: readonly Copy[];
+}> {
+  const isPermitted = (await cluster.local.text(copyPermit(guest))) === id;
+  const inventory = await takeInventory(cluster, []);
+  const record = inventory.snapshots.find((one) => one.guest === guest)?.record;
+  if (!isPermitted || record?.state !== 'copying') fail(`the snapshot of ${guest} was deleted`);
+  const copies = disks.map((one, index) => ({
+    ...one,
+    disk: requireDisk(inventory, record.inactive.disks[index]?.id ?? ''),
+  }));
+  return { inventory, record, copies };
+}
+
+async function copyDisks(
+  { clock, local }: Cluster,
+  copies: readonly Copy[],
+  socket: string,
+  progress: CopyPorts['progress'],
+): Promise<void> {
+  const total = copies.reduce((sum, { virtualSize }) => sum + virtualSize, 0);
+  let done = 0;
+  for (const { target, virtualSize: size, disk } of copies) {
+    // GFS2 allocates a file by writing zeros, which the command has not waited for.
+    if (disk.design === 'gfs2') await runAll(await disk.growth(size));
+    const conversion = {
+      source: `nbd+unix:///${target}?socket=${socket}`,
+      target: disk.path,
+      format: 'raw',
+      size,
+    };
+    await convertImage(clock, local, conversion, quiet, {
+      wrapper: QUEUE,
+      isZeroed: disk.setWritable === undefined,
+      onProgress: (fraction) => progress((done + fraction * size) / total),
+    });
+    await local.run(['sync', '--data', disk.path], UNLIMITED);
+    done += size;
+  }
+}
+
+async function complete(cluster: Cluster, order: CopyOrder, exported: Export): Promise<void> {
+  const { guest } = order;
+  const { inventory, record, copies } = await findCopies(cluster, order);
+  const disks = copies.map(({ disk }) => disk);
+  for (const disk of disks) {
+    // The peer may have rebooted during the copy.
+    await runAll(disk.activation);
+    await disk.setWritable?.(false, quiet);
+  }
+  const service = inventory.config.services.find(
+    ({ id }) => id === guestsOf(inventory.config).get(guest)?.service,
+  );
+  const ready = await completed(inventory, record, exported);
+  for (const disk of disks) await disk.setTag(INCOMPLETE, false);
+  await storeSnapshot(inventory, guest, ready);
+  await runAll(idleSteps(inventory, guest, idleResources(disks), service));
+}
+
+async function completed(
+  inventory: Inventory,
+  { copiedBy: _, ...record }: SnapshotRecord,
+  { files, time, consistency }: Export,
+): Promise<SnapshotRecord> {
+  const read = (file: ExportedFile | undefined): Buffer => Buffer.from(file?.base64 ?? '', 'base64');
+  const definition = read(files.find(({ role }) => role === 'definition'));
+  const originals = dataDisks(String(definition));
+  const { disks } = record.inactive;
+  const paths = new Map(disks.map(({ target, id }) => [target, requireDisk(inventory, id).path]));
+  const inactive = {
+    definition: renderTree(onNewDisks(inventory, parseDefinition(definition, 'the export'), paths, quiet)),
+    ...encodeFirmware(await savedFirmware(files, read, 'the export')),
+    disks: disks.map((disk) => ({
+      ...disk,
+      counterpart: originals.find(({ target }) => target === disk.target)?.source ?? '',
+    })),
+    wasUsed: false,
+  };
+  return { ...record, state: 'ready', time, consistency, inactive };
+}

@@ -1,0 +1,25 @@
+/** Waits for the background copy of a snapshot, so that a script can stop, move or revert the guest as its next command. */
+import type { ControlClient } from '#src/api/client.ts';
+import { type Millis, pause } from '#src/base/ports.ts';
+import { oneLine } from '#src/base/safe-text.ts';
+import { createClock } from '#src/host/clock.ts';
+import { printError } from './terminal.ts';
+
+const POLL_MS: Millis = 500;
+const REPORT_MS: Millis = 10_000;
+
+/** Returns whether there was a copy to wait for. */
+export async function waitForSnapshot(
+  client: Pick<ControlClient, 'status'>,
+  guest: string,
+): Promise<boolean> {
+  const clock = createClock();
+  for (let reportedAt: Millis | undefined; ; await pause(clock, POLL_MS)) {
+    const { conditions = [] } = await client.status();
+    const copy = conditions.find(({ code, resource }) => code === 'snapshot.copying' && resource === guest);
+    if (copy === undefined) return reportedAt !== undefined;
+    if (clock.now() - (reportedAt ?? -Infinity) < REPORT_MS) continue;
+    reportedAt = clock.now();
+    printError(`Waiting, because ${oneLine(copy.summary ?? copy.text)}`);
+  }
+}

@@ -1,0 +1,22 @@
+/** A snapshot is lost if its guest stops, starts or migrates before the copy is complete. The record of the guest's backups lists the copy. */
+import { SNAPSHOT_TARGET } from '#src/api/types/backups.ts';
+import { list, object, text } from '#src/api/types/schema.ts';
+import { BackupRun } from '#src/cluster/base/backup-update.ts';
+import { conforms } from '#src/cluster/base/validation.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { GUEST_BACKUPS } from './reporting-keys.ts';
+
+const Runs = object({ service: text(), running: list(BackupRun) });
+
+/** The first of the selected guests whose snapshot is being copied. */
+export function guestBeingCopied(
+  ledger: Ledger,
+  isSelected: (service: string, node: NodeId) => boolean,
+): string | undefined {
+  for (const { key, value } of ledger.values()) {
+    if (!key.startsWith(GUEST_BACKUPS) || !conforms(Runs, value)) continue;
+    if (value.running.some(({ target, node }) => target === SNAPSHOT_TARGET && isSelected(value.service, node)))
+      return key.slice(GUEST_BACKUPS.length);
+  }
+  return undefined;
+}
