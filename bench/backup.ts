@@ -12,7 +12,7 @@ space for 31 times --size.
 
   --size M   MiB of the small guest's disk; the large one has ten times as much (1024)
   --runs N   number of rounds (1)
-  --parts P  full, incremental and patch-day, separated by commas (all)
+  --parts P  full and incremental, separated by commas (all)
 
 picketMs: duration of the whole command. A restore includes adding the guest to the cluster and starting it.
 plainMs: duration of qemu-img convert with direct I/O, sync, and openssl dgst -sha256 of the image.
@@ -22,14 +22,10 @@ peakMiB: the largest sum of the anonymous memory of the command and its descenda
 
 The incremental part backs up the large guest, overwrites every 50th block of 64 KiB, and backs it up again.
 readPercent: the part of the disk that the second backup reads, according to the kernel. Target: under 5.
-speedup: the duration of the first command divided by that of the second. Target: at least 10.
-
-The patch-day part fills the large guest's disk with ext4 and files from /usr. It replaces 2 % of them before each of a
-restart, a migration and a failover, and backs the guest up after each, to a directory and to restic.
-storedPercent: the growth of the directory in percent of the full backup. Target: under 5.`;
+speedup: the duration of the first command divided by that of the second. Target: at least 10.`;
 
 const { numbers, lists } = options(HELP, { size: 1024, runs: 1 }, [], {
-  parts: ['full', 'incremental', 'patch-day'],
+  parts: ['full', 'incremental'],
 });
 
 async function measure(hosts: BackupHosts) {
@@ -49,7 +45,6 @@ for (let run = 0; lists.parts.includes('incremental') && run < numbers.runs; run
   increments.push(await hosts.increment(run));
   progress(`incremental ${run + 1}: ${JSON.stringify(increments.at(-1))}`);
 }
-const patchDay = lists.parts.includes('patch-day') ? await hosts.patchDay() : [];
 
 function summary(command: keyof Round): Readonly<Record<string, unknown>> {
   const [small = [], large = []] = GUESTS.map((guest) => rounds?.[guest].map((round) => round[command]));
@@ -73,6 +68,5 @@ report({
   ...numbers,
   ...(rounds && { backup: summary('backup'), restore: summary('restore') }),
   increments,
-  patchDay,
   load: loadavg()[0],
 });

@@ -13,6 +13,7 @@ const DATA_LOSS_TESTS: Readonly<Record<string, string>> = {
   'migration/vm-agent': 'an incomplete copy is mistaken for the guest',
   'migration/cpu': 'a guest crashes after a migration onto a CPU that lacks its features',
   'guests/snapshots': 'a guest starts from the image below its snapshot',
+  'storage/snapshots': 'a guest is reverted to an interrupted copy, or a migration ends the copy',
   'guests/definitions': 'a guest starts with an outdated definition, TPM or UEFI state',
   'guests/vm-agent': 'saved memory is resumed on a newer disk, or a stray QEMU keeps writing',
   'guests/start-guard': 'an operator starts a guest on a second host',

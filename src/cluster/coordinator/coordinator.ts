@@ -187,8 +187,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     isUnfit: (node, service) =>
       whyCannotStart(deps.currentLedger(), view, node, service.id) !== undefined &&
       canMoveExternally(service, deps.agents),
-    isBeingCopied: ({ id }) =>
-      guestBeingCopied(deps.currentLedger(), (one) => one === id) !== undefined,
+    isBeingCopied: ({ id }) => guestBeingCopied(deps.currentLedger(), (one) => one === id) !== undefined,
     evacuationReason: (service, from, to) => networkLoss(service, from, to) ?? diskLoss(service, from),
     migratable: (service) => migratableAmong(config().services, service, deps.agents),
     canMoveExternally: (service) => canMoveExternally(service, deps.agents),

@@ -15,7 +15,9 @@ export function guestBeingCopied(
 ): string | undefined {
   for (const { key, value } of ledger.values()) {
     if (!key.startsWith(GUEST_BACKUPS) || !conforms(Runs, value)) continue;
-    if (value.running.some(({ target, node }) => target === SNAPSHOT_TARGET && isSelected(value.service, node)))
+    if (
+      value.running.some(({ target, node }) => target === SNAPSHOT_TARGET && isSelected(value.service, node))
+    )
       return key.slice(GUEST_BACKUPS.length);
   }
   return undefined;

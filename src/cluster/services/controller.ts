@@ -56,7 +56,10 @@ export interface ShutdownRules {
 export interface ServiceControllerDeps
   extends NodeFacts,
     MemoryFacts,
-    Pick<MovingDeps, 'evacuationReason' | 'isBeingCopied' | 'missed' | 'memberSince' | 'healthySince' | 'migratable'>,
+    Pick<
+      MovingDeps,
+      'evacuationReason' | 'isBeingCopied' | 'missed' | 'memberSince' | 'healthySince' | 'migratable'
+    >,
     Pick<PlacingDeps, 'startsBlocked'>,
     Pick<MigrationRunnerDeps, 'perform' | 'reportMigrationProgress'>,
     Pick<NodeContext, 'clock' | 'log' | 'config'> {

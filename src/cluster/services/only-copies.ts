@@ -27,9 +27,7 @@ export function snapshotRefusal(
   { config, ledger }: GuestQueryDeps,
   isSelected: Selection,
 ): CommandResult | undefined {
-  const guest = guestBeingCopied(ledger(), (id, node) =>
-    isSelected(id, nameOfNode(config().nodes, node)),
-  );
+  const guest = guestBeingCopied(ledger(), (id, node) => isSelected(id, nameOfNode(config().nodes, node)));
   if (guest === undefined) return undefined;
   const advice = advise`the snapshot of ${guest} is still being copied, and would be lost. To follow the copy, run: ${picket('status', '--watch')}. To give up the snapshot, run: ${picket('guest', 'snapshot', guest, '--delete')}`;
   return { ...result('INVAL', advice), waitsFor: guest };

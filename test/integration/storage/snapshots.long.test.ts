@@ -22,7 +22,10 @@ const POLL = { timeout: 60_000, interval: 200 };
 
 async function nextTick(): Promise<number> {
   const { length } = await lines();
-  return until('a write', async () => (await lines()).slice(length).findLast(({ word }) => word === 'TICK')?.count);
+  return until(
+    'a write',
+    async () => (await lines()).slice(length).findLast(({ word }) => word === 'TICK')?.count,
+  );
 }
 
 async function ownerOf(guest: string): Promise<readonly [owner: string, other: string]> {
@@ -45,7 +48,9 @@ beforeAll(async () => {
   await mountAtBoot(hosts);
   await initCluster(hosts);
   await shell(`picket disk init ${NAS} --no-lock-check --yes`);
-  await onBoth(`cat >/usr/local/bin/qemu-img <<'E'\n${holding('qemu-img', 'convert')}E\nchmod +x /usr/local/bin/qemu-img`);
+  await onBoth(
+    `cat >/usr/local/bin/qemu-img <<'E'\n${holding('qemu-img', 'convert')}E\nchmod +x /usr/local/bin/qemu-img`,
+  );
   await importGuest(hosts, 'web');
 }, 400_000);
 afterEach(async ({ task }) => {
@@ -54,25 +59,28 @@ afterEach(async ({ task }) => {
 });
 afterAll(() => hosts?.lab.destroy());
 
-always('a snapshot has the state of its command, although the guest writes and migrates afterward', async () => {
-  const [owner, other] = await ownerOf('web');
-  await onBoth('touch /run/hold-convert');
-  const before = await nextTick();
-  // The end of the unit kills all of its processes, like the end of a session.
-  await shell('systemd-run --quiet --wait picket guest snapshot web --yes', other);
-  const after = await nextTick();
-  await until('further writes', async () => (await nextTick()) > after + 2 || undefined);
-  expect([await codes(owner), await codes(other)]).toEqual([['snapshot.copying'], ['snapshot.copying']]);
-  expect(await picket('disk create spare --size 4M')).toMatchObject({ ok: true });
-  expect(await picket('disk remove web-s1')).toMatchObject({ ok: false });
-  await afterWaiting(`move web ${other}`, owner);
-  expect([await ownerOf('web'), await codes()]).toEqual([[other, owner], []]);
-  expect(await picket('guest revert web')).toMatchObject({ ok: true });
-  await nextTick();
-  const { count } = (await lines()).findLast(({ word }) => word === 'UP') ?? {};
-  expect(count).toSatisfy((value: number) => value >= before && value <= after);
-  expect(await picket('guest snapshot web --delete')).toMatchObject({ deletedDisks: ['web'] });
-});
+always(
+  'a snapshot has the state of its command, although the guest writes and migrates afterward',
+  async () => {
+    const [owner, other] = await ownerOf('web');
+    await onBoth('touch /run/hold-convert');
+    const before = await nextTick();
+    // The end of the unit kills all of its processes, like the end of a session.
+    await shell('systemd-run --quiet --wait picket guest snapshot web --yes', other);
+    const after = await nextTick();
+    await until('further writes', async () => (await nextTick()) > after + 2 || undefined);
+    expect([await codes(owner), await codes(other)]).toEqual([['snapshot.copying'], ['snapshot.copying']]);
+    expect(await picket('disk create spare --size 4M')).toMatchObject({ ok: true });
+    expect(await picket('disk remove web-s1')).toMatchObject({ ok: false });
+    await afterWaiting(`move web ${other}`, owner);
+    expect([await ownerOf('web'), await codes()]).toEqual([[other, owner], []]);
+    expect(await picket('guest revert web')).toMatchObject({ ok: true });
+    await nextTick();
+    const { count } = (await lines()).findLast(({ word }) => word === 'UP') ?? {};
+    expect(count).toSatisfy((value: number) => value >= before && value <= after);
+    expect(await picket('guest snapshot web --delete')).toMatchObject({ deletedDisks: ['web'] });
+  },
+);
 
 always('a copy that the end of its guest interrupts is reported, and is never used', async () => {
   const [owner] = await ownerOf('web');
@@ -92,21 +100,26 @@ ifThorough(always)('a deletion stops the copies of several guests, and leaves no
   expect(await picket('guest snapshot --all')).toMatchObject({ ok: true, guests: { length: 2 } });
   expect((await picket('guest snapshot web')).message).toContain('is being copied');
   expect(await picket('guest snapshot --all --delete')).toMatchObject({ deletedDisks: { length: 2 } });
-  await expect.poll(() => onBoth('pgrep -af "[b]ackup-helper|[s]torage-helper|[q]emu-img" || :'), POLL).toEqual(['', '']);
+  await expect
+    .poll(() => onBoth('pgrep -af "[b]ackup-helper|[s]torage-helper|[q]emu-img" || :'), POLL)
+    .toEqual(['', '']);
   expect(await codes()).toEqual([]);
 });
 
-ifThorough(always)('a revert, the start of a stopped guest and a rolling reboot wait for the copy', async () => {
-  for (const [first, command] of [
-    ['status', 'guest revert web --yes'],
-    ['disable web', 'enable web'],
-    ['status', 'reboot --all --yes'],
-  ] as const) {
-    await shell(`picket ${first} || :; picket guest snapshot web --delete --yes`);
-    await onBoth('touch /run/hold-convert');
-    expect(await picket('guest snapshot web')).toMatchObject({ ok: true });
-    // The reboot of its own node ends the command.
-    await afterWaiting(command, 'n1').catch((error) => expect(command, String(error)).toContain('reboot'));
-    await expect.poll(() => shell('picket disk list').catch(String), POLL).toMatch(/\b(ready|reverted)\b/);
-  }
-});
+ifThorough(always)(
+  'a revert, the start of a stopped guest and a rolling reboot wait for the copy',
+  async () => {
+    for (const [first, command] of [
+      ['status', 'guest revert web --yes'],
+      ['disable web', 'enable web'],
+      ['status', 'reboot --all --yes'],
+    ] as const) {
+      await shell(`picket ${first} || :; picket guest snapshot web --delete --yes`);
+      await onBoth('touch /run/hold-convert');
+      expect(await picket('guest snapshot web')).toMatchObject({ ok: true });
+      // The reboot of its own node ends the command.
+      await afterWaiting(command, 'n1').catch((error) => expect(command, String(error)).toContain('reboot'));
+      await expect.poll(() => shell('picket disk list').catch(String), POLL).toMatch(/\b(ready|reverted)\b/);
+    }
+  },
+);

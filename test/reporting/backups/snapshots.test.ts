@@ -1,10 +1,11 @@
 /** The background copy of a snapshot appears in the status, and holds back whatever would end it. */
-import { guest } from '#test/cluster/support/guests.ts';
+
 import { expect, test } from 'vitest';
 import { SNAPSHOT_TARGET } from '#src/api/types/backups.ts';
 import type { ServiceCommand } from '#src/api/types/commands.ts';
 import { check } from '#src/views/status/check.ts';
-import { asked, isWhole, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import { asked, isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import { guest } from '#test/cluster/support/guests.ts';
 import type { World } from '#test/simulator/world-type.ts';
 import { cluster, command } from './commands.ts';
 
@@ -71,7 +72,7 @@ test('a guest returns from a standby only after its copy', async () => {
 test('a failback waits for the copy', async () => {
   const world = await runningCluster({
     nodes: 2,
-    domains: [domain('second', [2, 1])],
+    domains: [prefers('second', 2, 1)],
     services: [{ ...guest('web'), domain: 'second', autoFailback: 'live', failbackDelay: 30_000 }],
   });
   world.host(2).powerOff();
