@@ -263,7 +263,7 @@ leave() {
 after_remove() {
   remove_policy
   ! has_systemd || systemctl daemon-reload
-  listens || rm -rf /run/picket /run/picket-storage.lock /run/picket-extents.lock
+  listens || rm -rf /run/picket /run/picket-storage.lock /run/picket-extents.lock /run/picket-snapshots
 }
 
 purge() {

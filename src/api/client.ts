@@ -44,7 +44,7 @@ export const TOO_OLD =
 
 /**
  * If the user may not open `socketPath`, unprivileged operations fall back to `status.sock` in the same directory.
- * A command that a snapshot's copy prevents is repeated if `wait` returns true.
+ * A command that a snapshot's copy prevents is repeated after `wait`, which returns whether it has found the copy.
  */
 export function createControlClient(
   socketPath: string,
@@ -53,9 +53,13 @@ export function createControlClient(
   const readOnlyPath = socketPath.replace(/[^/]*$/, 'status.sock');
 
   async function call(name: string, args: readonly unknown[], limit?: Millis): Promise<unknown> {
-    const result = await callOnce(name, args, limit);
-    const guest = (result as Partial<CommandResult> | undefined)?.waitsFor;
-    return guest !== undefined && (await wait?.(withTimeout(), guest)) ? call(name, args, limit) : result;
+    // The copy may end between a refusal and the wait.
+    for (let misses = 0; ;) {
+      const result = await callOnce(name, args, limit);
+      const guest = (result as Partial<CommandResult> | undefined)?.waitsFor;
+      if (guest === undefined || wait === undefined || misses > 1) return result;
+      misses = (await wait(withTimeout(), guest)) ? 0 : misses + 1;
+    }
   }
 
   async function callOnce(name: string, args: readonly unknown[], limit?: Millis): Promise<unknown> {

@@ -19,7 +19,7 @@ import {
 } from './commands.ts';
 import { guestRestore } from './copies.ts';
 import { run } from './model/run.ts';
-import { type Host, putFile, type World } from './model/state.ts';
+import { GIB, type Host, putFile, type World } from './model/state.ts';
 import {
   COPY,
   editGuest,
@@ -114,6 +114,7 @@ test.each(DESIGNS)(
       [diskRemove('web-s1'), 'belongs to the snapshot'],
       [diskCreate('web-s1'), 'belongs to the snapshot'],
       [diskAttach('web-s1', 'db'), 'web-s1'],
+      [guestRestore(), 'still being copied'],
     ] as const)
       expect(await run(world, command, { isCopying: true })).toMatchObject({
         ok: false,
@@ -136,11 +137,23 @@ test('a copy that starts after its snapshot was replaced writes nothing', async 
   expect(outcomes).toMatchObject([{ ok: false, changes: [] }, { ok: true }]);
 });
 
-test('a disk that was never overwritten stays unusable if it is kept', async () => {
+test('a disk that was never overwritten is not kept', async () => {
   const world = await populatedWorld();
   for (const command of [guestSnapshot({ postponed: [] }), snapshotDelete(true)])
     await succeed(world, command);
-  expect((await run(world, diskAttach('web-s1', 'db'))).message).toContain('is incomplete');
+  expect(contentsOf(world, 'web-s1')).toEqual([]);
+});
+
+test('several snapshots are refused unless the pool also has room for their scratch volumes', async () => {
+  const world = await populatedWorld();
+  for (const { groups } of world.hosts) {
+    const group = groups.get('vg0') ?? expect.fail('no pool');
+    Object.assign(group, { size: group.volumes.values().reduce((sum, { size }) => sum + size, 7 * GIB) });
+  }
+  expect(await run(world, guestSnapshot({ guests: 'all' }))).toMatchObject({
+    changes: [],
+    message: expect.stringContaining('including their scratch space'),
+  });
 });
 
 test.each(DESIGNS)('one command takes or deletes the snapshots of all guests (%s)', async (design) => {

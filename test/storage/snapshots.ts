@@ -50,8 +50,8 @@ async function copy(cluster: Cluster, order: CopyOrder, failure: string | undefi
   await copySnapshot(cluster, order, {
     read: (work) =>
       work(exported, '/run/export').then(() => (failure === undefined ? exported : fail(failure))),
-    exclusively: async (work) =>
-      work({ ...cluster, config: good((await cluster.client.config.show()).text) }),
+    inTurn: (work) => work(),
+    patiently: async (work) => work({ ...cluster, config: good((await cluster.client.config.show()).text) }),
     started() {},
     progress() {},
   });

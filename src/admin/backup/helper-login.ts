@@ -59,7 +59,7 @@ export function startInBackground<T>(
 ): Promise<T> {
   const picket = node.name === status.node ? commandFile('picket') : 'picket';
   const scope = existsSync('/run/systemd/system') ? ['systemd-run', '--scope', '--quiet', '--collect'] : [];
-  return startOn(node, status, [...scope, picket, 'backup-helper', option], undefined, open);
+  return startOn(node, status, [...scope, ...BACKGROUND, picket, 'backup-helper', option], undefined, open);
 }
 
 async function startOn<T>(

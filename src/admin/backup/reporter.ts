@@ -14,6 +14,8 @@ export interface ReporterOptions {
   /** The location of the store. The daemon removes credentials from it and from errors. */
   readonly target: string;
   readonly warn: (message: string) => void;
+  /** The work does not begin unless its start is recorded. */
+  readonly isRequired?: boolean;
 }
 
 export interface BackupReporter {
@@ -40,7 +42,10 @@ type Report = Omit<BackupReport, 'target' | 'pid' | 'startTicks'>;
 const HOUR: Millis = 3_600_000;
 const LONGEST_ERROR = 4_000;
 
-export function createBackupReporter(client: Client, { target, warn }: ReporterOptions): BackupReporter {
+export function createBackupReporter(
+  client: Client,
+  { target, warn, isRequired }: ReporterOptions,
+): BackupReporter {
   const { pid } = process;
   const command = { target, pid, startTicks: readProcess(pid)?.startTicks ?? 0 };
   const clock = createClock();
@@ -94,7 +99,10 @@ export function createBackupReporter(client: Client, { target, warn }: ReporterO
         );
       }
       // The first report creates the cluster's ID, which the backup records.
-      await send({ ...subject, state: 'running' });
+      const first = { ...subject, state: 'running' } as const;
+      await (isRequired
+        ? retryTemporary(clock, () => client.backups.report({ ...first, ...command }))
+        : send(first));
       const run = () =>
         work(progress).finally(() => {
           isOver = true;

@@ -1,6 +1,7 @@
 /** `picket disk create`. A disk is tagged as incomplete until it has its content, and an incomplete disk is created again. */
 import { withAbsentNodes } from './absent-nodes.ts';
 import {
+  awaitsCopy,
   type Disk,
   type DiskHandle,
   INCOMPLETE,
@@ -88,6 +89,8 @@ export function existingDisk(disk: Disk): PlannedDisk {
 }
 
 export function requireComplete(disk: Disk): void {
+  if (awaitsCopy(disk))
+    fail(`disk ${disk.name} is incomplete, and belongs to a snapshot; see picket disk list`);
   if (isIncomplete(disk))
     fail(
       `disk ${disk.name} is incomplete. Repeat the interrupted command, or run: picket disk remove ${disk.name}`,

@@ -9,7 +9,7 @@ import { type DrbdResource, HostError } from '#src/base/ports.ts';
 import { listed } from '#src/conditions/format.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
 import { withReplicationLink } from '#src/config/edit/replication-role.ts';
-import { isIncomplete } from './designs/design.ts';
+import { awaitsCopy, isIncomplete } from './designs/design.ts';
 import { countOf, type Endpoint, replaced, withNodeIds } from './designs/drbd-addresses.ts';
 import { addressOn, addressText } from './designs/drbd-file.ts';
 import {
@@ -45,12 +45,15 @@ export async function planSetLink(cluster: Cluster, link: string): Promise<Plan>
   const edit: Edit = (text) => withReplicationLink(text, link);
   const hasRole = cluster.config.replicationLink === link;
   if (!hasRole) await checkEdit(cluster, edit);
-  const resources = replicatedResources(await surveyNodes(cluster)).filter(
-    ({ copies }) => !isIncomplete({ tags: backed(copies).map(({ volume }) => volume.tags) }),
-  );
   const steps: Step[] = [];
   const [moved, skipped]: [string[], string[]] = [[], []];
-  for (const resource of resources) {
+  for (const resource of replicatedResources(await surveyNodes(cluster))) {
+    const disk = { tags: backed(resource.copies).map(({ volume }) => volume.tags) };
+    if (awaitsCopy(disk))
+      skipped.push(
+        `DRBD ${resource.name} cannot be moved until its snapshot is complete or deleted; see picket status`,
+      );
+    if (isIncomplete(disk)) continue;
     // One resource that needs an operator must not keep the others on the wrong link.
     try {
       const move = await planMove(cluster, resource, link);

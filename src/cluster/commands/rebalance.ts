@@ -2,12 +2,14 @@
  * Executes the confirmed moves of a rebalance on the coordinator, within the limits for concurrent migrations. The queue
  * is not stored and ends with the view, because a plan is outdated once a node has failed or joined.
  */
+
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { RebalanceCommand } from '#src/api/types/move-plans.ts';
 import type { Millis } from '#src/base/ports.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
+import { guestBeingCopied } from '#src/cluster/ledger/snapshot-records.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { by, firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -16,7 +18,8 @@ import { isMigrating } from '#src/resources/rules/migrating.ts';
 import { groupOf, whyAvoided, whyFixed } from '#src/resources/rules/optional-moves.ts';
 import { isOnItsWay } from '#src/resources/rules/relations.ts';
 
-export interface RebalanceDeps extends Pick<NodeContext, 'clock' | 'config' | 'nodeName' | 'nextChange'> {
+export interface RebalanceDeps
+  extends Pick<NodeContext, 'clock' | 'config' | 'ledger' | 'nodeName' | 'nextChange'> {
   readonly coordinator: Coordinator;
   readonly isCurrent: () => boolean;
   /** Why no further migration may begin. */
@@ -64,6 +67,8 @@ export function beginRebalance(deps: RebalanceDeps, { moves, who = '' }: Rebalan
     const group = groupOf(services.index, service);
     const other = group.find((one) => !queue.has(one.id) || targets.get(one.id) !== to);
     if (other !== undefined) return void skip(id, `it must share its node with ${other.id}, which stays`);
+    const copied = guestBeingCopied(deps.ledger(), (one) => group.some((member) => member.id === one));
+    if (copied !== undefined) return void skip(id, `the snapshot of ${copied} is being copied`);
     const fixed = whyFixed(services.index, group, services.migratable);
     const ranks = group.flatMap((one) => services.moveRanks(one.id).filter(({ node }) => node === to));
     const refusal = ranks.find((rank) => whyAvoided(rank) !== undefined);

@@ -26,7 +26,7 @@ export async function stopRefusal(
 ): Promise<CommandResult | undefined> {
   const isMove = verb === 'relocate' || verb === 'migrate';
   const id = serviceId(service);
-  if (verb === 'enable' && services.entry(id)?.state !== 'started')
+  if (verb === 'enable' && force !== true && services.entry(id)?.state !== 'started')
     return snapshotRefusal(deps, (one) => one === id);
   if (force === true || !(isMove || ['stop', 'disable', 'restart'].includes(verb))) return undefined;
   const affected = movingWith(services, id, isMove);

@@ -197,14 +197,13 @@ function withDamage(before: GuestBackups, { run, damage }: Update<'result'>): Gu
   return { ...rest, ...(isStillGood && { good }), damaged: ids.slice(-count) };
 }
 
-/** A deletion reports success, after which the end of the stopped copy is no failure. */
+/** A deletion reports success without a process, after which the end of the stopped copy is no failure. */
 function snapshotReported(before: GuestBackups, update: Update<'start' | 'result'>): GuestBackups {
   const { snapshotError: _, ...rest } = before;
   const running = before.running.filter((other) => !isSnapshot(other));
   if (update.kind === 'start') return { ...rest, running: [...running, update.run] };
-  if (update.error === undefined) return { ...rest, running };
-  const isCurrent = before.running.some((other) => sameProcess(other, update.run));
-  return isCurrent ? { ...rest, running, snapshotError: update.error } : before;
+  if (update.run.pid !== 0 && !before.running.some((other) => sameProcess(other, update.run))) return before;
+  return { ...rest, running, ...(update.error !== undefined && { snapshotError: update.error }) };
 }
 
 function reported(before: GuestBackups, update: Update<'start' | 'result'>): GuestBackups {

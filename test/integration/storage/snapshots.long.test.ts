@@ -88,7 +88,7 @@ always('a copy that the end of its guest interrupts is reported, and is never us
   await shell('systemd-run --quiet --wait picket guest snapshot web --yes', owner);
   await shell('virsh destroy web', owner);
   await onBoth('rm /run/hold-convert');
-  await expect.poll(codes, POLL).toEqual(['snapshot.failed']);
+  await expect.poll(() => codes(), POLL).toEqual(['snapshot.failed']);
   expect((await picket('guest revert web')).error).toContain('is incomplete');
   expect(await picket('guest snapshot web --delete')).toMatchObject({ ok: true });
   expect(await codes()).toEqual([]);

@@ -16,6 +16,17 @@ const ownerOf = (world: World): number => Number(web(world)?.owner?.at(-1));
 const order = (world: World, verb: ServiceCommand['verb'], more = {}) =>
   asked(world, world.host(1).daemon?.service({ verb, service: web(world)?.id ?? '', ...more }));
 
+const DELETION = {
+  guest: 'web',
+  target: SNAPSHOT_TARGET,
+  state: 'done',
+  pid: 0,
+  startTicks: 0,
+  since: 0,
+} as const;
+const deleted = (world: World) =>
+  asked(world, world.host(1).daemon?.backups.report(DELETION)).then(() => world.run(200));
+
 async function copying(world: World, node = ownerOf(world)) {
   const copy = command(world, node, SNAPSHOT_TARGET);
   await copy.report({ guest: 'web', state: 'running', percent: 40 });
@@ -69,6 +80,15 @@ test('a guest returns from a standby only after its copy', async () => {
   await world.until('the guest has returned', () => web(world)?.owner === home);
 });
 
+test('a rebalance leaves the guest where it is', async () => {
+  const world = await cluster();
+  const { id: service = '', owner } = web(world) ?? {};
+  await copying(world);
+  const moves = [{ service, to: owner === 'node1' ? 'node2' : 'node1' }];
+  const { message } = await asked(world, world.host(1).daemon?.rebalance({ moves }));
+  expect([web(world)?.owner, message]).toEqual([owner, expect.stringContaining('is being copied')]);
+});
+
 test('a failback waits for the copy', async () => {
   const world = await runningCluster({
     nodes: 2,
@@ -94,7 +114,7 @@ test.each(['its process', 'its node'])(
     await world.until('the warning', () => shown(world, 1)?.[0]?.code === 'snapshot.failed');
     await world.run(60_000);
     expect(await order(world, 'restart')).toMatchObject({ code: 'SUCCESS' });
-    await command(world, 1, SNAPSHOT_TARGET).report({ guest: 'web', state: 'done' });
+    await deleted(world);
     expect(shown(world, 1)).toEqual([]);
   },
 );
@@ -102,7 +122,7 @@ test.each(['its process', 'its node'])(
 test('a copy that a deletion has stopped causes no warning', async () => {
   const world = await cluster();
   const copy = await copying(world);
-  await command(world, 1, SNAPSHOT_TARGET).report({ guest: 'web', state: 'done' });
+  await deleted(world);
   await copy.report({ guest: 'web', state: 'failed', error: 'the snapshot was deleted' });
   expect(shown(world, 1)).toEqual([]);
 });

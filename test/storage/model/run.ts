@@ -72,7 +72,6 @@ export async function run(world: World, planner: Planner, faults: Faults = {}): 
 
   const remote = (host: Host): RemoteHost => ({
     async run([file = '', ...args]) {
-      if (file === 'flock' && args[0] === '--no-fork') return remote(host).run(args.slice(2), {});
       if (file === 'flock' && args[0] === '--wait') {
         await admit(host.name);
         const isHeld =

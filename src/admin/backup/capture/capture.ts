@@ -64,6 +64,7 @@ export interface CaptureDeps {
   readonly incremental: number;
   /** See ExportRequest. */
   readonly isSnapshot?: boolean;
+  readonly allowance?: number | undefined;
   readonly report: Report;
   /** Aborted when the operator interrupts the command. */
   readonly interrupted: AbortSignal;
@@ -220,7 +221,7 @@ export async function withExport(
   void watch(deps, placement, over);
   try {
     signal.throwIfAborted();
-    const { scratch = IMAGES, rate, isSnapshot } = deps;
+    const { scratch = IMAGES, rate, isSnapshot, allowance } = deps;
     const preferPool = deps.scratch === undefined;
     const exported = await connection.export({
       guest: name,
@@ -228,6 +229,7 @@ export async function withExport(
       preferPool,
       rate,
       isSnapshot,
+      allowance,
       tracking,
       ...source,
       dryRun,
@@ -300,7 +302,7 @@ async function stateOf(
 }
 
 async function watch(
-  { client, clock }: CaptureDeps,
+  { client, clock, isSnapshot }: CaptureDeps,
   placement: Placement,
   over: AbortController,
 ): Promise<void> {
@@ -309,7 +311,7 @@ async function watch(
     const status = await client.status().catch(() => undefined);
     if (placement.isRunning || status?.view?.quorate === true) knownAt = clock.now();
     const cause = clock.now() - knownAt > UNKNOWN_MS ? UNKNOWN : status && objection(placement, status);
-    if (cause !== undefined) over.abort(abortedBecause(cause));
+    if (cause !== undefined) over.abort(abortedBecause(cause, isSnapshot));
   }
 }
 
@@ -318,13 +320,16 @@ async function requireStillStopped(deps: CaptureDeps, name: string, placement: P
     const found = await locate(deps, name).catch(() => undefined);
     if (found?.status.view?.quorate !== true) return `${UNKNOWN}; see picket status`;
     const cause = objection(placement, found.status, found.ranks);
-    if (cause !== undefined) throw abortedBecause(cause);
+    if (cause !== undefined) throw abortedBecause(cause, deps.isSnapshot);
     return undefined;
   });
 }
 
-function abortedBecause(cause: string): HostError {
-  return new HostError('ECANCELED', `the backup was aborted because ${cause}. Run it again`);
+function abortedBecause(cause: string, isSnapshot = false): HostError {
+  return new HostError(
+    'ECANCELED',
+    isSnapshot ? cause : `the backup was aborted because ${cause}. Run it again`,
+  );
 }
 
 /** The store decides whether the chain can continue. The disks are compared unless the helper has no doubt about its bitmaps. */

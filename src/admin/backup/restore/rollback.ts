@@ -1,4 +1,5 @@
 /** The part of a restore that replaces an existing guest. The guest keeps running until the new disks are verified. */
+
 import { moveSavedMemory } from '#src/admin/storage/copies/firmware-files.ts';
 import {
   definitionWithPasswords,
@@ -14,6 +15,7 @@ import { type Inventory, usersOf } from '#src/admin/storage/inventory.ts';
 import { fail, type Node } from '#src/admin/storage/node.ts';
 import { applicable, type Step, settled } from '#src/admin/storage/plan.ts';
 import { applyEdit, checkEdit, type Edit, shutdownStep } from '#src/admin/storage/services.ts';
+import { isBeingCopied } from '#src/admin/storage/snapshot-lock.ts';
 import { sameJson } from '#src/base/json.ts';
 import { listed } from '#src/conditions/format.ts';
 import { addDisk } from '#src/config/edit/add-disk.ts';
@@ -146,6 +148,10 @@ export async function planRollback(
   readonly warnings: readonly string[];
 }> {
   const { client, config, nodes, who } = inventory;
+  if (await isBeingCopied(inventory, name, inventory.snapshots.find(({ guest }) => guest === name)?.record))
+    fail(
+      `the snapshot of ${name} is still being copied. Wait for it, or run: picket guest snapshot ${name} --delete`,
+    );
   const { id } = service;
   const resources = config.services.filter((one) => one.id === id).flatMap(startOrder);
   const guest = guestsOf(config).get(name)?.resource;

@@ -6,6 +6,7 @@ import { convertImage } from '#src/admin/storage/images/convert.ts';
 import { type Inventory, requireDisk, takeInventory } from '#src/admin/storage/inventory.ts';
 import { type Cluster, fail, UNLIMITED } from '#src/admin/storage/node.ts';
 import { runAll } from '#src/admin/storage/plan.ts';
+import { copyPermit } from '#src/admin/storage/snapshot-lock.ts';
 import { type SnapshotRecord, storeSnapshot } from '#src/admin/storage/snapshot-record.ts';
 import { sameJson } from '#src/base/json.ts';
 import { renderTree } from '#src/base/xml/tree.ts';
@@ -13,16 +14,17 @@ import { guestsOf } from '#src/config/guests.ts';
 import { dataDisks } from '../restore/present-disks.ts';
 import { savedFirmware } from '../restore/saved-firmware.ts';
 import type { Export, ExportedFile } from '../source/protocol.ts';
-import { copyPermit } from './copy-lock.ts';
 import { idleResources, idleSteps } from './idle-service.ts';
 import { encodeFirmware } from './sets.ts';
 
 export interface CopyOrder {
   readonly guest: string;
-  /** The content of the permit; see copy-lock.ts. */
+  /** The content of the permit; see snapshot-lock.ts. */
   readonly id: string;
   /** The guest's disks when the plan was made, in the order of the record. */
   readonly disks: Export['disks'];
+  /** See ExportRequest. */
+  readonly allowance?: number | undefined;
 }
 
 export type PointInTime = Pick<Export, 'time' | 'consistency' | 'warnings'>;
@@ -30,36 +32,54 @@ export type PointInTime = Pick<Export, 'time' | 'consistency' | 'warnings'>;
 export interface CopyPorts {
   /** Resolves only if `work` has read one point in time. */
   read(work: (exported: Export, socket: string) => Promise<void>): Promise<Export>;
-  /** Runs `work` while no storage command is running. */
-  exclusively(work: (cluster: Cluster) => Promise<void>): Promise<void>;
+  /** Each node copies one guest at a time, so that the guests keep a share of the disks and of the replication link. */
+  inTurn(work: () => Promise<void>): Promise<void>;
+  /** Runs `work` once all nodes are online, and repeats it after a failure. `isExclusive` excludes the storage commands. */
+  patiently(work: (cluster: Cluster) => Promise<void>, isExclusive: boolean): Promise<void>;
   started(point: PointInTime): void;
   progress(fraction: number): void;
 }
 
-/** Each node copies one disk at a time, so that the guests keep a share of the disks and of the replication link. */
-const QUEUE = ['flock', '--no-fork', '/run/picket-snapshots.lock'];
+/** A volume still has the data of removed ones, and a file on GFS2 is not allocated yet. */
+const ZEROS = { drbd: [], clvm: [], gfs2: ['-S', '0'], directory: ['--target-is-zero'] } as const;
 
 const quiet = (): void => {};
 
 /** The caller must hold the copy's lock. */
 export async function copySnapshot(cluster: Cluster, order: CopyOrder, ports: CopyPorts): Promise<void> {
   const { copies } = await findCopies(cluster, order);
+  let exported: Export;
   try {
-    for (const { disk } of copies) await disk.setWritable?.(true, quiet);
-    const exported = await ports.read(async (point, socket) => {
+    for (const { disk } of copies) await disk.setWritable?.(true);
+    exported = await ports.read(async (point, socket) => {
       const sizes = (all: Export['disks']): unknown =>
         all.map(({ target, virtualSize }) => [target, virtualSize]);
       if (!sameJson(sizes(point.disks), sizes(order.disks)))
         fail(`the disks of ${order.guest} have changed since the plan was made`);
       ports.started(point);
-      await copyDisks(cluster, copies, socket, ports.progress);
+      await ports.inTurn(() => copyDisks(cluster, copies, socket, ports.progress));
     });
-    await ports.exclusively((current) => complete(current, order, exported));
   } catch (error) {
     // An active volume would prevent the stop of its shared group.
     for (const { disk } of copies) await disk.setWritable?.(false).catch(quiet);
     throw error;
   }
+  if (copies.some(({ disk }) => disk.setWritable !== undefined))
+    await ports.patiently((current) => replicate(current, order), false);
+  let isReady = false;
+  await ports
+    .patiently(async (current) => {
+      const { inventory, disks } = await complete(current, order, exported);
+      isReady = true;
+      const service = current.config.services.find(
+        ({ id }) => id === guestsOf(current.config).get(order.guest)?.service,
+      );
+      await runAll(idleSteps(inventory, order.guest, idleResources(disks), service));
+    }, true)
+    .catch((error: unknown) => {
+      // A revert also works without the idle service, as long as both nodes are online.
+      if (!isReady) throw error;
+    });
 }
 
 interface Copy {
@@ -79,7 +99,9 @@ async function findCopies(
   const isPermitted = (await cluster.local.text(copyPermit(guest))) === id;
   const inventory = await takeInventory(cluster, []);
   const record = inventory.snapshots.find((one) => one.guest === guest)?.record;
-  if (!isPermitted || record?.state !== 'copying') fail(`the snapshot of ${guest} was deleted`);
+  const isOwn =
+    record?.state === 'ready' || (record?.state === 'copying' && record.copiedBy === cluster.local.name);
+  if (!isPermitted || !isOwn) fail(`the snapshot of ${guest} was deleted`);
   const copies = disks.map((one, index) => ({
     ...one,
     disk: requireDisk(inventory, record.inactive.disks[index]?.id ?? ''),
@@ -96,8 +118,6 @@ async function copyDisks(
   const total = copies.reduce((sum, { virtualSize }) => sum + virtualSize, 0);
   let done = 0;
   for (const { target, virtualSize: size, disk } of copies) {
-    // GFS2 allocates a file by writing zeros, which the command has not waited for.
-    if (disk.design === 'gfs2') await runAll(await disk.growth(size));
     const conversion = {
       source: `nbd+unix:///${target}?socket=${socket}`,
       target: disk.path,
@@ -105,8 +125,7 @@ async function copyDisks(
       size,
     };
     await convertImage(clock, local, conversion, quiet, {
-      wrapper: QUEUE,
-      isZeroed: disk.setWritable === undefined,
+      zeros: ZEROS[disk.design],
       onProgress: (fraction) => progress((done + fraction * size) / total),
     });
     await local.run(['sync', '--data', disk.path], UNLIMITED);
@@ -114,22 +133,28 @@ async function copyDisks(
   }
 }
 
-async function complete(cluster: Cluster, order: CopyOrder, exported: Export): Promise<void> {
-  const { guest } = order;
-  const { inventory, record, copies } = await findCopies(cluster, order);
-  const disks = copies.map(({ disk }) => disk);
-  for (const disk of disks) {
+async function replicate(cluster: Cluster, order: CopyOrder): Promise<void> {
+  for (const { disk } of (await findCopies(cluster, order)).copies) {
     // The peer may have rebooted during the copy.
     await runAll(disk.activation);
     await disk.setWritable?.(false, quiet);
   }
-  const service = inventory.config.services.find(
-    ({ id }) => id === guestsOf(inventory.config).get(guest)?.service,
-  );
-  const ready = await completed(inventory, record, exported);
-  for (const disk of disks) await disk.setTag(INCOMPLETE, false);
-  await storeSnapshot(inventory, guest, ready);
-  await runAll(idleSteps(inventory, guest, idleResources(disks), service));
+}
+
+async function complete(
+  cluster: Cluster,
+  order: CopyOrder,
+  exported: Export,
+): Promise<{ readonly inventory: Inventory; readonly disks: readonly Disk[] }> {
+  const { inventory, record, copies } = await findCopies(cluster, order);
+  const disks = copies.map(({ disk }) => disk);
+  // After a failed attempt, another command may already have used the snapshot.
+  if (record.state === 'copying') {
+    const ready = await completed(inventory, record, exported);
+    for (const disk of disks) await disk.setTag(INCOMPLETE, false);
+    await storeSnapshot(inventory, order.guest, ready);
+  }
+  return { inventory, disks };
 }
 
 async function completed(

@@ -10,11 +10,11 @@ import {
 } from '#src/admin/storage/inventory.ts';
 import { type Cluster, fail, namesOf } from '#src/admin/storage/node.ts';
 import { applicable, type Plan, type Step, success } from '#src/admin/storage/plan.ts';
+import { stopCopy } from '#src/admin/storage/snapshot-lock.ts';
 import { diskId, type SnapshotRecord, storeSnapshot } from '#src/admin/storage/snapshot-record.ts';
 import { retryTemporary } from '#src/api/client-error.ts';
 import { SNAPSHOT_TARGET } from '#src/api/types/backups.ts';
 import { listed } from '#src/conditions/format.ts';
-import { stopCopy } from './copy-lock.ts';
 import { idleService, idleSteps } from './idle-service.ts';
 import { currentRecord, disksOf, findGuest, recordSteps, requireNotHeld, snapshotTag } from './sets.ts';
 
@@ -77,7 +77,7 @@ export async function planSnapshotDelete(
   };
 }
 
-export async function planDeletion(inventory: Inventory, name: string, keepDisks: boolean): Promise<Plan> {
+export async function planDeletion(inventory: Inventory, name: string, wouldKeep: boolean): Promise<Plan> {
   const present = await findGuest(inventory, name);
   requireNotHeld(present);
   const record = currentRecord(inventory, name, present);
@@ -89,6 +89,8 @@ export async function planDeletion(inventory: Inventory, name: string, keepDisks
       result: success(`${name} has no snapshot`),
     };
   const { state, isReverted, inactive, time } = record;
+  // An unfinished copy has nothing to keep.
+  const keepDisks = wouldKeep && state !== 'copying';
   if (!keepDisks && disksOf(inventory, inactive).length < inactive.disks.length) requireAllPools(inventory);
   const doomed = keepDisks ? [] : deletableDisks(inventory, name, record);
   const deletions: Step[] = [];

@@ -7,16 +7,16 @@ import { choosePool, type Inventory } from '#src/admin/storage/inventory.ts';
 import { fail, namesOf } from '#src/admin/storage/node.ts';
 import type { Step } from '#src/admin/storage/plan.ts';
 import { localNodesIn, type Placement } from '#src/admin/storage/scope.ts';
+import { stopCopy } from '#src/admin/storage/snapshot-lock.ts';
 import { diskId, type SnapshotRecord, storeSnapshot } from '#src/admin/storage/snapshot-record.ts';
 import { MIB } from '#src/admin/storage/values.ts';
 import { dataDisks } from '../restore/present-disks.ts';
 import { diskAt, type PresentGuest, poolOf, requirePlaceFor } from '../restore/rollback.ts';
 import type { Export } from '../source/protocol.ts';
-import { stopCopy } from './copy-lock.ts';
 import { deletableDisks, requireIdle } from './delete.ts';
 import { currentRecord, snapshotTag } from './sets.ts';
 
-export type SnapshotPlacement = Pick<Placement, 'pool' | 'link'>;
+export type SnapshotPlacement = Pick<Placement, 'pool' | 'link'> & { readonly scratch?: string | undefined };
 
 export interface Preparation {
   readonly pool: string;
@@ -31,7 +31,7 @@ export async function planPreparation(
   inventory: Inventory,
   present: PresentGuest,
   originals: Export['disks'],
-  request: SnapshotPlacement,
+  { scratch: _, ...request }: SnapshotPlacement,
 ): Promise<Preparation> {
   const { name, service } = present;
   const { stored = fail(`the cluster has no definition of ${name}. Start the guest once, and try again`) } =

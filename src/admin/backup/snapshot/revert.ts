@@ -20,6 +20,7 @@ import { type Inventory, takeInventory, usersOf } from '#src/admin/storage/inven
 import { type Cluster, fail, namesOf } from '#src/admin/storage/node.ts';
 import type { Plan, Report, Step } from '#src/admin/storage/plan.ts';
 import { localNodesIn, nodesIn } from '#src/admin/storage/scope.ts';
+import { isBeingCopied } from '#src/admin/storage/snapshot-lock.ts';
 import {
   type DiskSet,
   deletionAdvice,
@@ -44,7 +45,6 @@ import {
   planRollback,
   presentDefinition,
 } from '../restore/rollback.ts';
-import { isBeingCopied } from './copy-lock.ts';
 import { requireIdle } from './delete.ts';
 import { idleEdit, idleResources, idleSteps } from './idle-service.ts';
 import {

@@ -1,6 +1,6 @@
 /** Reads and converts the two sets of disks that a guest with a snapshot has. */
 import type { FirmwareFiles } from '#src/admin/storage/copies/firmware-files.ts';
-import type { Disk } from '#src/admin/storage/designs/design.ts';
+import { type Disk, SNAPSHOT } from '#src/admin/storage/designs/design.ts';
 import { digestOf } from '#src/admin/storage/guest-disks.ts';
 import type { Inventory } from '#src/admin/storage/inventory.ts';
 import { fail } from '#src/admin/storage/node.ts';
@@ -18,7 +18,7 @@ import { findPresent, type PresentGuest } from '../restore/rollback.ts';
 
 /** An unfinished snapshot or deletion owns only the disks with this tag, because another disk may have taken a name. */
 export function snapshotTag(guest: string): string {
-  return `picket_snapshot_${digestOf([guest])}`;
+  return `${SNAPSHOT}${digestOf([guest])}`;
 }
 
 /** After a switch, the cluster may not have stored the definition yet. The switch has defined the guest on every node. */

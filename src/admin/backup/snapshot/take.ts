@@ -2,9 +2,11 @@
  * `picket guest snapshot`: creates the disks, and starts a background copy on each guest's node. Whatever is likely to
  * fail precedes the point in time, because the operator relies on the snapshot from then on.
  */
+
 import { choosePool, type Inventory, takeInventory } from '#src/admin/storage/inventory.ts';
 import { type Cluster, fail, namesOf } from '#src/admin/storage/node.ts';
 import { execute, type Plan, type Report, runAll, type Step, success } from '#src/admin/storage/plan.ts';
+import { isBeingCopied, permitCopy } from '#src/admin/storage/snapshot-lock.ts';
 import { deletionAdvice, type SnapshotRecord, storeSnapshot } from '#src/admin/storage/snapshot-record.ts';
 import { sizeText } from '#src/admin/storage/values.ts';
 import { errorMessage } from '#src/base/ports.ts';
@@ -13,8 +15,8 @@ import { upgradeRefusal } from '#src/conditions/upgrade.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { PresentGuest } from '../restore/rollback.ts';
 import type { Export } from '../source/protocol.ts';
+import { leastScratch } from '../source/scratch.ts';
 import type { CopyOrder, PointInTime } from './copy.ts';
-import { copyPermit, isBeingCopied } from './copy-lock.ts';
 import { clearWarning, planDeletion } from './delete.ts';
 import { idleResources, idleSteps } from './idle-service.ts';
 import { type Preparation, planPreparation, type SnapshotPlacement, sizeOf } from './prepare.ts';
@@ -28,10 +30,16 @@ export interface Copier {
   start(order: CopyOrder, node: string): Promise<PointInTime>;
 }
 
+interface Planned {
+  readonly present: PresentGuest;
+  readonly preview: Preview;
+  preparation: Preparation;
+}
+
 /** The progress of one guest. A failure ends it, and leaves the other guests unaffected. */
 interface Job {
   readonly name: string;
-  planned?: { readonly present: PresentGuest; readonly preview: Preview; preparation: Preparation };
+  planned?: Planned;
   /** Completes what an interrupted command has left undone for an existing snapshot. */
   repairs?: readonly Step[];
   point?: PointInTime;
@@ -60,10 +68,7 @@ export async function planSnapshot(
     }),
   );
   const planned = jobs.flatMap((job) => (job.planned === undefined ? [] : [{ job, ...job.planned }]));
-  requireRoom(
-    inventory,
-    planned.map(({ preparation }) => preparation),
-  );
+  const allowances = shareRoom(inventory, planned, request);
 
   async function attempt(
     job: Job,
@@ -90,7 +95,7 @@ export async function planSnapshot(
     text: `Take the point in time of ${namesOf(planned.map(({ job }) => job))}, and start the copy in the background`,
     async run(report, signal) {
       await forEachLimited(planned, CONCURRENT, ({ job }) =>
-        attempt(job, signal, () => startCopy(inventory, job, copier, report)),
+        attempt(job, signal, () => startCopy(inventory, job, allowances.get(job.name), copier, report)),
       );
       for (const { job } of planned)
         if (job.error !== undefined)
@@ -154,16 +159,36 @@ async function repairSteps(
   ];
 }
 
-/** A pool checks only the disks of one guest. */
-function requireRoom(inventory: Inventory, preparations: readonly Preparation[]): void {
-  for (const [pool, all] of Map.groupBy(preparations, (one) => one.pool)) {
-    const { free } = choosePool(inventory, pool);
-    const needed = all.reduce((sum, one) => sum + one.needed, 0);
-    if (all.length > 1 && needed > free)
+/**
+ * A pool checks only the disks of one guest. All exports are open at the same time, so the guests of a node also divide the
+ * rest of a local pool for their scratch volumes. Returns the limit for each guest that must share.
+ */
+function shareRoom(
+  inventory: Inventory,
+  planned: readonly Planned[],
+  { scratch }: SnapshotPlacement,
+): ReadonlyMap<string, number> {
+  const allowances = new Map<string, number>();
+  for (const [pool, all] of Map.groupBy(planned, ({ preparation }) => preparation.pool)) {
+    if (all.length === 1) continue;
+    const { free, design } = choosePool(inventory, pool);
+    const copies = all.reduce((sum, { preparation }) => sum + preparation.needed, 0);
+    let needed = copies;
+    const sharing = design === 'drbd' && scratch === undefined ? all : [];
+    for (const guests of Map.groupBy(sharing, ({ preview }) => preview.node).values()) {
+      // One share remains for other disks and backups.
+      const shares = guests.length + 1;
+      for (const { present, preparation } of guests) {
+        allowances.set(present.name, (free - copies) / shares);
+        needed = Math.max(needed, copies + shares * leastScratch(sizeOf(preparation.disks)));
+      }
+    }
+    if (needed > free)
       fail(
-        `${pool} has ${sizeText(free)} free, but the snapshots require ${sizeText(needed)}. Select fewer guests, or remove unused disks`,
+        `${pool} has ${sizeText(free)} free, but the snapshots require ${sizeText(needed)}${needed > copies ? ', including their scratch space' : ''}. Select fewer guests, or remove unused disks`,
       );
   }
+  return allowances;
 }
 
 /** With `request`, the disks are planned again, because their names, minors and ports depend on those of the previous guests. */
@@ -182,14 +207,21 @@ async function createDisks(
   await execute({ steps: planned.preparation.steps, result: success('') }, report, undefined, signal);
 }
 
-async function startCopy(inventory: Inventory, job: Job, copier: Copier, report: Report): Promise<void> {
+async function startCopy(
+  inventory: Inventory,
+  job: Job,
+  allowance: number | undefined,
+  copier: Copier,
+  report: Report,
+): Promise<void> {
   const { name: guest, planned } = job;
   if (planned === undefined) return;
   const { node, disks, warnings } = planned.preview;
   const id = Buffer.from(inventory.random.bytes(8)).toString('hex');
+  // In this order, the permit of an earlier copy never matches this record.
+  await permitCopy(inventory, guest, node, id);
   await storeSnapshot(inventory, guest, { ...planned.preparation.record, copiedBy: node });
-  await inventory.nodes.find(({ name }) => name === node)?.write(copyPermit(guest), id);
-  job.point = await copier.start({ guest, id, disks }, node);
+  job.point = await copier.start({ guest, id, disks, allowance }, node);
   for (const warning of job.point.warnings)
     if (!warnings.includes(warning)) report(`Warning: ${guest}: ${warning}`);
 }

@@ -14,6 +14,8 @@ export interface ExportRequest {
   readonly scratch: string;
   /** The operator has not chosen `scratch`, so it is used only if the guest's pool cannot provide the space. */
   readonly preferPool?: boolean;
+  /** The largest scratch volume, if several guests must share the pool's free space. */
+  readonly allowance?: number | undefined;
   /** The limit for reading the disks, in bytes per second. */
   readonly rate?: number | undefined;
   /** Only for a stopped guest. */

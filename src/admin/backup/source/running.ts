@@ -56,7 +56,8 @@ export async function exportRunning(context: Context, request: ExportRequest): P
 
   async function poll(): Promise<void> {
     const cause = await readTextOrEmpty(files, paths.cancel);
-    if (cause !== '') fail(`the backup was canceled because ${cause}. Run it again`);
+    if (cause !== '')
+      fail(request.isSnapshot ? cause : `the backup was canceled because ${cause}. Run it again`);
     await scratch.requireSpace();
   }
 

@@ -60,7 +60,7 @@ export async function removeOldScratch(ports: SourcePorts): Promise<readonly str
 /** Returns undefined if the node has no pool. */
 async function openInPool(
   context: Context,
-  { scratch, dryRun }: ExportRequest,
+  { scratch, dryRun, allowance }: ExportRequest,
 ): Promise<Scratch | undefined> {
   const { files } = context;
   const disks = writableDisks(await run(context, virsh(context, 'dumpxml')));
@@ -70,7 +70,12 @@ async function openInPool(
   if (group === undefined) return undefined;
   let capacity = 0;
   for (const { target } of disks) capacity += await capacityOf(context, target);
-  const { size, reserve } = planVolume(group, capacity, await freeSpace(files, scratch).catch(() => 0));
+  const { size, reserve } = planVolume(
+    group,
+    capacity,
+    await freeSpace(files, scratch).catch(() => 0),
+    allowance,
+  );
   if (dryRun) return { directory: '', warnings, requireSpace: async () => {} };
   const directory = await createScratchVolume(context, host, group.name, size);
   return {
@@ -90,18 +95,23 @@ export function scratchSize(capacity: number): number {
   return Math.ceil((1.05 * capacity) / MIB + 64) * MIB;
 }
 
+export function leastScratch(capacity: number): number {
+  return Math.min(scratchSize(capacity), 2 * LARGEST_RESERVE);
+}
+
 /** Throws if the group is too full. `elsewhere` is the free space of the directory that is used in that case. */
 function planVolume(
   { name, free }: LocalGroup,
   capacity: number,
   elsewhere: number,
+  allowance: number | undefined,
 ): { readonly size: number; readonly reserve: number } {
   const whole = scratchSize(capacity);
-  const size = Math.floor((SHARE * free) / MIB) * MIB;
+  const size = Math.floor(Math.min(free, allowance ?? SHARE * free) / MIB) * MIB;
   if (size >= whole) return { size: whole, reserve: SMALLEST_RESERVE };
   // A volume that is small for the disks must not abort a backup for which the directory has room.
   const least = Math.max(2 * LARGEST_RESERVE, Math.min(capacity / 10 + LARGEST_RESERVE, elsewhere));
-  if (size < least)
+  if (size < (allowance === undefined ? least : leastScratch(capacity)))
     fail(
       `volume group ${name} has ${sizeText(free)} free, but ${sizeText(Math.min(least, whole) / SHARE)} is required. Free some space, or specify a directory with --scratch`,
     );

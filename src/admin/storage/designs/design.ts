@@ -22,6 +22,8 @@ export const INCOMPLETE = 'picket_incomplete';
 export const RESERVED = 'picket_reserved_';
 /** The prefix of the tag that replaces the reservation of an imported or restored disk until its guest has started. */
 export const STARTING = 'picket_starting_';
+/** The prefix of the tag of a disk that belongs to a snapshot. The rest identifies the guest. */
+export const SNAPSHOT = 'picket_snapshot_';
 
 export type SurveyedNode = Node & LvmState & DrbdState;
 
@@ -117,6 +119,10 @@ export function tagsWith({ tags }: Pick<Disk, 'tags'>, prefix: string): readonly
 /** Whether the disk is left over from an interrupted creation or removal. */
 export function isIncomplete(disk: Pick<Disk, 'tags'>): boolean {
   return hasTag(disk, OWNED) && disk.tags.flat().includes(INCOMPLETE);
+}
+
+export function awaitsCopy(disk: Pick<Disk, 'tags'>): boolean {
+  return isIncomplete(disk) && tagsWith(disk, SNAPSHOT).length > 0;
 }
 
 export function servicesWith(

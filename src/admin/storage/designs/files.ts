@@ -5,7 +5,7 @@
 import { type FileEntry, fail, filesAt, type Node, UNLIMITED } from '../node.ts';
 import { type Report, type Step, settled } from '../plan.ts';
 import { sizeText } from '../values.ts';
-import type { Disk, DiskHandle, Pool, Storage } from './design.ts';
+import { awaitsCopy, type Disk, type DiskHandle, type Pool, type Storage } from './design.ts';
 
 export interface FileSystem {
   readonly design: 'gfs2' | 'directory';
@@ -34,11 +34,16 @@ export async function fileStorage(systems: readonly FileSystem[]): Promise<Stora
   for (const one of systems) {
     const directory = directoryOf(one.root);
     const system = { ...one, directory, files: await filesAt(one.node, directory) };
-    pools.push(poolOf(system));
     const names = system.files.flatMap(
       ({ path }) => /^\/([^/]+)\.(?:raw|tags)$/.exec(path.slice(directory.length))?.[1] ?? [],
     );
-    for (const name of new Set(names)) disks.push(await diskOf(system, name));
+    let { free } = system;
+    for (const name of new Set(names)) {
+      const disk = await diskOf(system, name);
+      disks.push(disk);
+      if (system.design === 'gfs2' && awaitsCopy(disk)) free = Math.max(0, free - disk.size);
+    }
+    pools.push(poolOf({ ...system, free }));
   }
   return { pools, disks };
 }
@@ -109,11 +114,16 @@ function poolOf(system: Listed): Pool {
           await settled(nodes.map((node) => node.attempt(['ls', system.directory])));
       }
       const allocate = allocation(system, path, 0, size);
+      // GFS2 allocates by writing zeros, so the caller's copy allocates the file instead.
+      const extend = {
+        text: `Extend ${path}`,
+        run: () => system.node.run(['truncate', '--size', String(size), path]),
+      };
       return {
         ...handle,
         steps: [
           { text: `Create ${path}`, run: createFile },
-          ...(system.design === 'gfs2' && overwritten !== undefined ? [] : [allocate]),
+          system.design === 'gfs2' && overwritten !== undefined ? extend : allocate,
           ...(fill?.(path) ?? []),
         ],
       };

@@ -15,10 +15,8 @@ export interface Conversion {
 }
 
 interface ConversionOptions {
-  /** By default, the target must contain only zeros. */
-  readonly isZeroed?: boolean;
-  /** The command that runs qemu-img. */
-  readonly wrapper?: readonly string[];
+  /** The options of qemu-img for the zeros of the source. By default, the target must already contain only zeros. */
+  readonly zeros?: readonly string[];
   readonly onProgress?: (fraction: number) => void;
 }
 
@@ -27,11 +25,11 @@ export async function convertImage(
   node: Node,
   { source, target, format, size }: Conversion,
   report: Report,
-  { isZeroed = true, wrapper = [], onProgress }: ConversionOptions = {},
+  { zeros = ['--target-is-zero'], onProgress }: ConversionOptions = {},
 ): Promise<void> {
-  const options = ['-n', ...(isZeroed ? ['--target-is-zero'] : []), '-t', 'none', '-f', format, '-O', 'raw'];
+  const options = ['-n', ...zeros, '-t', 'none', '-f', format, '-O', 'raw'];
   await node.run(
-    [...wrapper, 'qemu-img', 'convert', '-p', ...options, source, target],
+    ['qemu-img', 'convert', '-p', ...options, source, target],
     withProgress(clock, report, size, onProgress),
   );
 }

@@ -43,8 +43,9 @@ export function declareSnapshot(guest: CliCommand): void {
       if (options.keepDisks === true) throw new CliError('--keep-disks requires --delete', 2);
       const { planSnapshot } = await import('#src/admin/backup/snapshot/take.ts');
       const { createCopier } = await import('./snapshot-copier.ts');
+      const scratch = options.scratch ?? (await import('#src/admin/backup/settings.ts')).configuredScratch();
       return run((cluster) =>
-        planSnapshot(cluster, selected, createCopier(cluster, options.scratch), options),
+        planSnapshot(cluster, selected, createCopier(cluster, scratch), { ...options, scratch }),
       );
     });
 

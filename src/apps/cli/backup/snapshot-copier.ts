@@ -1,13 +1,14 @@
 /** The two sides of a snapshot's background copy: the command that starts it, and `picket backup-helper --snapshot`. */
+
 import { type CaptureDeps, withExport } from '#src/admin/backup/capture/capture.ts';
 import { connectTo, startInBackground } from '#src/admin/backup/helper-login.ts';
 import { createBackupReporter } from '#src/admin/backup/reporter.ts';
-import { configuredScratch } from '#src/admin/backup/settings.ts';
 import { type CopyOrder, copySnapshot, type PointInTime } from '#src/admin/backup/snapshot/copy.ts';
-import { copyLock, copyPermit } from '#src/admin/backup/snapshot/copy-lock.ts';
+import { inTurn } from '#src/admin/backup/snapshot/queue.ts';
 import type { Copier } from '#src/admin/backup/snapshot/take.ts';
 import { good } from '#src/admin/setup/cluster-files.ts';
 import { type Cluster, fail } from '#src/admin/storage/node.ts';
+import { copyLock, copyPermit } from '#src/admin/storage/snapshot-lock.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { SNAPSHOT_TARGET } from '#src/api/types/backups.ts';
 import { errorMessage, HostError, type Millis, pause, readTextOrEmpty } from '#src/base/ports.ts';
@@ -15,7 +16,7 @@ import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import { sendReply, serveRequests, startHelper } from '#src/host/remote/json-lines.ts';
 import { printError } from '../shared/terminal.ts';
-import { STORAGE_LOCK, StorageBusy, withCluster } from '../storage/connect.ts';
+import { STORAGE_LOCK, withCluster } from '../storage/connect.ts';
 
 type Request = CopyOrder & { readonly scratch: string | undefined };
 type Reply = { readonly point?: PointInTime; readonly error?: string };
@@ -24,8 +25,8 @@ const DELETED = 'the snapshot was deleted';
 const SILENCE_MS: Millis = 30_000;
 const POLL_MS: Millis = 500;
 const RETRY_MS: Millis = 2_000;
-/** A finished copy waits this long for a node that is rebooting, or whose daemon is restarting. */
-const ABSENCE_MS: Millis = 900_000;
+/** These exclude the attempts during which a node is offline, or another storage command is running. */
+const ATTEMPTS = 10;
 
 function captureDeps(client: Cluster['client'], scratch: string | undefined): CaptureDeps {
   return {
@@ -44,8 +45,7 @@ function captureDeps(client: Cluster['client'], scratch: string | undefined): Ca
   };
 }
 
-export function createCopier({ client, config }: Cluster, chosen: string | undefined): Copier {
-  const scratch = chosen ?? configuredScratch();
+export function createCopier({ client, config }: Cluster, scratch: string | undefined): Copier {
   return {
     preview: (guest) => withExport(captureDeps(client, scratch), guest, true, async () => {}),
     async start(order, name) {
@@ -88,7 +88,11 @@ export async function serveSnapshot(client: ControlClient): Promise<number> {
   const over = new AbortController();
   process.once('SIGTERM', () => over.abort(new HostError('ECANCELED', 'the copy was terminated')));
   void watchPermit(request, over);
-  const reporter = createBackupReporter(client, { target: SNAPSHOT_TARGET, warn: () => {} });
+  const reporter = createBackupReporter(client, {
+    target: SNAPSHOT_TARGET,
+    warn: () => {},
+    isRequired: true,
+  });
   try {
     await reporter.guest(request.guest, async (progress) => {
       try {
@@ -125,7 +129,13 @@ function copy(
   started: (point: PointInTime) => void,
   progress: (fraction: number) => void,
 ): Promise<void> {
-  const deps = { ...captureDeps(client, scratch), interrupted: over, report: () => {} };
+  const deps = {
+    ...captureDeps(client, scratch),
+    allowance: order.allowance,
+    interrupted: over,
+    report: () => {},
+  };
+  const ended = new AbortController();
   const lock = ['flock', '--shared', copyLock(order.guest)];
   return withCluster(
     client,
@@ -137,12 +147,13 @@ function copy(
           withExport(deps, order.guest, false, (exported, socket, signal) =>
             unlessAborted(work(exported, socket), signal),
           ),
-        exclusively: (work) => unlessAborted(exclusively(client, work, over), over),
+        inTurn: (work) => inTurn(work, ended.signal),
+        patiently: (work, isExclusive) => unlessAborted(patiently(client, work, isExclusive, over), over),
         started: ({ time, consistency, warnings }) => started({ time, consistency, warnings }),
         progress,
       }),
     lock,
-  );
+  ).finally(() => ended.abort());
 }
 
 function unlessAborted(work: Promise<void>, signal: AbortSignal): Promise<void> {
@@ -152,28 +163,23 @@ function unlessAborted(work: Promise<void>, signal: AbortSignal): Promise<void> 
   return Promise.race([work, aborted.promise]);
 }
 
-async function exclusively(
+async function patiently(
   client: ControlClient,
   work: (cluster: Cluster) => Promise<void>,
+  isExclusive: boolean,
   over: AbortSignal,
 ): Promise<void> {
-  const clock = createClock();
-  for (let end = clock.now() + ABSENCE_MS; !over.aborted; await pause(clock, RETRY_MS, over)) {
-    let isConnected = false;
+  let attempts = 0;
+  async function attempt(current: () => Promise<Cluster>): Promise<void> {
+    const cluster = await current();
+    attempts += 1;
+    await work(cluster);
+  }
+  for (const clock = createClock(); !over.aborted; await pause(clock, RETRY_MS, over)) {
     try {
-      return await withCluster(
-        client,
-        'change',
-        async (current) => {
-          const cluster = await current();
-          isConnected = true;
-          return work(cluster);
-        },
-        STORAGE_LOCK,
-      );
+      return await withCluster(client, 'change', attempt, isExclusive ? STORAGE_LOCK : []);
     } catch (error) {
-      if (error instanceof StorageBusy) end = clock.now() + ABSENCE_MS;
-      if (isConnected || clock.now() >= end) throw error;
+      if (attempts >= ATTEMPTS) throw error;
     }
   }
 }

@@ -73,6 +73,8 @@ export async function rebootCommand(
     });
     if (result.code !== 'SUCCESS' || !wait) return { ...result, services: [] };
     progress(result.message);
+    // The request may have waited for a snapshot.
+    if (timeout === undefined) deadline = clock.now() + timeoutMs;
     const context = { before, node, had, left: () => deadline - clock.now() };
     for (;;) {
       const status = await statusIfUp(client);

@@ -1,5 +1,7 @@
 /** Waits for the background copy of a snapshot, so that a script can stop, move or revert the guest as its next command. */
+
 import type { ControlClient } from '#src/api/client.ts';
+import { CliError } from '#src/base/cli-error.ts';
 import { type Millis, pause } from '#src/base/ports.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
@@ -8,7 +10,7 @@ import { printError } from './terminal.ts';
 const POLL_MS: Millis = 500;
 const REPORT_MS: Millis = 10_000;
 
-/** Returns whether there was a copy to wait for. */
+/** Returns whether there was a copy to wait for. Throws if it fails, because the caller may rely on the snapshot. */
 export async function waitForSnapshot(
   client: Pick<ControlClient, 'status'>,
   guest: string,
@@ -16,7 +18,11 @@ export async function waitForSnapshot(
   const clock = createClock();
   for (let reportedAt: Millis | undefined; ; await pause(clock, POLL_MS)) {
     const { conditions = [] } = await client.status();
-    const copy = conditions.find(({ code, resource }) => code === 'snapshot.copying' && resource === guest);
+    const own = conditions.filter(({ resource }) => resource === guest);
+    const failure = own.find(({ code }) => code === 'snapshot.failed');
+    if (failure !== undefined && reportedAt !== undefined)
+      throw new CliError(`nothing was done, because ${failure.text}`);
+    const copy = own.find(({ code }) => code === 'snapshot.copying');
     if (copy === undefined) return reportedAt !== undefined;
     if (clock.now() - (reportedAt ?? -Infinity) < REPORT_MS) continue;
     reportedAt = clock.now();

@@ -28,8 +28,6 @@ export const STORAGE_LOCK: readonly string[] = [
   '/run/picket-storage.lock',
 ];
 
-export class StorageBusy extends CliError {}
-
 /**
  * `current` returns the cluster with its active configuration, and throws if a required node is offline. `lock` is the command
  * through which each node's helper holds a lock.
@@ -103,7 +101,7 @@ async function connect(
   } catch (error) {
     if (!(error instanceof HostError)) throw error;
     if (error.code === BUSY)
-      throw new StorageBusy(
+      throw new CliError(
         `the storage lock on ${name} is still held after ${WAIT_SECONDS} s. Another storage command is running or waiting at its prompt, or a program of an interrupted command has not exited yet. Try again when it has finished. To find the process, run there: lslocks | grep picket-storage`,
       );
     const reason = error.message.replace(/\.$/, '');

@@ -2,21 +2,36 @@
  * The background copy of a snapshot holds a lock on its node until its last program has exited, and continues only while a
  * permit has its ID. It reads the permit after taking the lock, so no copy can write once `stopCopy` has returned.
  */
-import { digestOf } from '#src/admin/storage/guest-disks.ts';
-import { type Cluster, fail, type Node } from '#src/admin/storage/node.ts';
-import { onEach, type Step } from '#src/admin/storage/plan.ts';
-import type { SnapshotRecord } from '#src/admin/storage/snapshot-record.ts';
+import { digestOf } from './guest-disks.ts';
+import { type Cluster, fail, type Node } from './node.ts';
+import { onEach, type Step, settled } from './plan.ts';
+import type { SnapshotRecord } from './snapshot-record.ts';
 
 const STOP_SECONDS = 120;
 
-export const copyLock = (guest: string): string => `/run/picket-snapshot-${digestOf([guest])}.lock`;
-export const copyPermit = (guest: string): string => `/run/picket-snapshot-${digestOf([guest])}.permit`;
+/** Any user who can open a file can hold its lock, so only root may enter this directory. */
+const DIRECTORY = '/run/picket-snapshots';
+
+export const COPY_QUEUE: string = `${DIRECTORY}/queue`;
+export const copyLock = (guest: string): string => `${DIRECTORY}/${digestOf([guest])}.lock`;
+export const copyPermit = (guest: string): string => `${DIRECTORY}/${digestOf([guest])}.permit`;
+
+function createDirectory(node: Node): Promise<unknown> {
+  return node.run(['mkdir', '-p', '-m', '700', DIRECTORY]);
+}
+
+/** The copy has a helper, and therefore a lock, on every node. */
+export async function permitCopy({ nodes }: Cluster, guest: string, node: string, id: string): Promise<void> {
+  await settled(nodes.map(createDirectory));
+  await nodes.find(({ name }) => name === node)?.write(copyPermit(guest), id);
+}
 
 function copyingNodes({ nodes }: Cluster, record: SnapshotRecord | undefined): readonly Node[] {
   return nodes.filter(({ name }) => name === record?.copiedBy);
 }
 
 async function becomesFree(node: Node, guest: string, seconds: number): Promise<boolean> {
+  await createDirectory(node);
   return (await node.attempt(['flock', '--wait', String(seconds), copyLock(guest), 'true'])).code === 0;
 }
 
