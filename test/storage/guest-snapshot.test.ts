@@ -32,6 +32,7 @@ import {
 import {
   contentsOf,
   DESIGNS,
+  exposedIn,
   peerAway,
   peerReturns,
   populatedWorld,
@@ -123,6 +124,7 @@ test.each(DESIGNS)(
       });
     for (const command of [diskCreate('new'), diskRemove('spare'), ...postponed, guestRevert()])
       await succeed(world, command);
+    expect(exposedIn(world, 'web-s1')).toEqual([]);
     expect(new Set(contentsOf(world, 'web-s1'))).toEqual(new Set([COPY]));
   },
 );

@@ -2,7 +2,7 @@
 import { guestUuid } from '#test/lab/guest/guest.ts';
 import { volumeAt } from './lvm.ts';
 import { type Call, type Programs, refuse } from './program.ts';
-import { diskPathOf, liveXmlOf } from './state.ts';
+import { diskPathOf, GIB, liveXmlOf, type Volume } from './state.ts';
 import { fileAt, openDisk } from './system.ts';
 
 /** A host with this file supports UEFI. */
@@ -102,8 +102,14 @@ export const LIBVIRT_CHANGES: Programs = {
     host.running.set(value('--domain'), Number.parseInt(value('--size'), 10));
   },
   'qemu-img convert'({ world, host, operands, last, has }) {
-    for (const medium of openDisk(world, host, last).media)
+    for (const medium of openDisk(world, host, last).media as readonly Volume[]) {
       medium.content =
         has('--target-is-zero') && medium.content !== 'zeros' ? 'corrupt' : `copy of ${operands.at(-2)}`;
+      if (has('--target-is-zero') || medium.stale === undefined) continue;
+      // Only snapshots overwrite a volume, and their exports have 2 GiB.
+      medium.stale = medium.stale
+        .filter(({ end }) => end > 2 * GIB)
+        .map((one) => ({ ...one, start: Math.max(one.start, 2 * GIB) }));
+    }
   },
 };

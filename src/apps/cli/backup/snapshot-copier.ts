@@ -4,8 +4,8 @@ import { type CaptureDeps, withExport } from '#src/admin/backup/capture/capture.
 import { connectTo, startInBackground } from '#src/admin/backup/helper-login.ts';
 import { createBackupReporter } from '#src/admin/backup/reporter.ts';
 import { type CopyOrder, copySnapshot, type PointInTime } from '#src/admin/backup/snapshot/copy.ts';
-import { inTurn } from '#src/admin/backup/snapshot/queue.ts';
 import type { Copier } from '#src/admin/backup/snapshot/take.ts';
+import { inTurn } from '#src/admin/backup/snapshot-queue.ts';
 import { good } from '#src/admin/setup/cluster-files.ts';
 import { type Cluster, fail } from '#src/admin/storage/node.ts';
 import { copyLock, copyPermit } from '#src/admin/storage/snapshot-lock.ts';
