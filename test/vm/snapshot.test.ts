@@ -33,7 +33,9 @@ test('whatever is called usable after a power loss has the data of its source', 
     await lab.powerOff(node);
     await whileDown();
     await rejoined(lab, node, boot);
-    await shell(lab, node, 'virsh domcapabilities; drbdadm wait-sync db db-disk2');
+    const inSync =
+      'until [ "$(drbdadm dstate db db-disk2 | sort -u)" = UpToDate/UpToDate ]; do sleep 2; done';
+    await shell(lab, node, `virsh domcapabilities >/dev/null; ${inSync}`);
   }
 
   const failover = (survivor: string) =>
@@ -105,7 +107,32 @@ test('whatever is called usable after a power loss has the data of its source', 
   expect((await picket(peer, 'guest revert db --force --yes')).error).toContain('is incomplete');
 
   [owner, peer] = await places();
-  const backup = 'guest backup db --to /shared/backups';
+  await expectSnapshot(owner, await takeSnapshot(owner));
+  step('the owner loses power after the copy');
+  // The stuck BMC keeps the host off after its fence.
+  await lab.setStuck(owner, true);
+  await losePower(owner, async () => {
+    await failover(peer);
+    for (const [option, active, kept] of [
+      ['', 'db-s1', 'db'],
+      ['--undo', 'db', 'db-s1'],
+    ]) {
+      expect(await picket(peer, `guest revert db ${option} --force --yes`)).toMatchObject({
+        node: peer,
+        keptDisks: [kept, `${kept}-disk2`],
+      });
+      await nextTick(lab, 'db');
+      expect(await shell(lab, peer, `drbdadm role ${active}; drbdadm role ${kept}`)).toMatch(
+        /^Primary.*\nSecondary/,
+      );
+    }
+    step('reverted and undone');
+    await lab.setStuck(owner, false);
+    await lab.powerOn(owner);
+  });
+
+  [owner, peer] = await places();
+  const backup = 'guest backup db --to /shared/backups --incremental 0';
   await shell(lab, owner, `${HOLD}; systemd-run picket ${backup}; ${HELD}`);
   step('the owner loses power during a backup');
   await losePower(owner, () => failover(peer));
@@ -130,24 +157,4 @@ test('whatever is called usable after a power loss has the data of its source', 
     return readFile(`${lab.shared}/copy`);
   };
   expectPoint(await saved('vda'), await saved('vdb'), [before, after]);
-
-  await expectSnapshot(owner, await takeSnapshot(owner));
-  step('the owner loses power after the copy');
-  // The stuck BMC keeps the host off after its fence.
-  await lab.setStuck(owner, true);
-  await lab.powerOff(owner);
-  await failover(peer);
-  for (const [option, active, kept] of [
-    ['', 'db-s1', 'db'],
-    ['--undo', 'db', 'db-s1'],
-  ]) {
-    expect(await picket(peer, `guest revert db ${option} --force --yes`)).toMatchObject({
-      node: peer,
-      keptDisks: [kept, `${kept}-disk2`],
-    });
-    await nextTick(lab, 'db');
-    expect(await shell(lab, peer, `drbdadm role ${active}; drbdadm role ${kept}`)).toMatch(
-      /^Primary.*\nSecondary/,
-    );
-  }
 });
