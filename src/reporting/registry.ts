@@ -14,7 +14,6 @@ import { createMigrationChecks } from './migrations/part.ts';
 import { createNetworkProbes } from './networks/part.ts';
 import type { Part, PartContext } from './part.ts';
 import { createReadinessWatch } from './readiness/watch.ts';
-import { createResyncQueue } from './resyncs/part.ts';
 import { createStatus } from './status/part.ts';
 import { createWhy } from './status/why.ts';
 import { createTrials } from './trials/part.ts';
@@ -45,7 +44,6 @@ export const REGISTRY: { readonly [Name in PartName]: (context: PartContext) => 
   guests: createGuestCommands,
   io: createIoWatch,
   verify: createVerification,
-  resyncs: createResyncQueue,
   networks: createNetworkProbes,
   readiness: createReadinessWatch,
   alerts: createAlertMonitor,
