@@ -87,6 +87,9 @@ describe.skipIf(missing)('a migration over 1 Gbit/s', () => {
   });
 
   test('fails when its link is cut, and leaves no job', { timeout: 90_000 }, async () => {
+    // A retransmission of the canceled migration would trigger the cut before this one begins.
+    const leftovers = 'ss -Htn dport ge :49152 and dport le :49215 and not sport :16509';
+    for (const node of hosts.lab.nodes) await expect.poll(() => hosts.shell(node, leftovers)).toBe('');
     const cut = await cutMigrationAt(hosts.lab, 'memory');
     const command = migrate('g1');
     await until('the cut', async () => (await cut.happened()) || undefined);
