@@ -52,9 +52,10 @@ test('the status distinguishes a damaged backup, a new guest and an omitted one'
   expect(backupsLine(statusOf(world, 1))).toBe(
     'newest damaged or missing: web (for older ones, see picket guest list-backups); no backup yet: db',
   );
+  const failure = { at: 0, node: 1, target: '/mnt/backup', error: 'no space left' };
   const backups =
     backupsStatus(
-      { guests: new Map([['db', { service: 'vm:db', running: [] }]]), schedules: new Map() },
+      { guests: new Map([['db', { service: 'vm:db', running: [], failure }]]), schedules: new Map() },
       { services: new Map([['db', 'vm:db']]), omitted: ['db'], now: 0, nodeName: String, percentOf: () => 0 },
     ) ?? expect.unreachable();
   expect(backupsLine({ ...statusOf(world, 1), backups })).toBe('omitted from the schedule: db');
