@@ -1,5 +1,8 @@
 /** Runs before each test file: seeds all property tests, and gives the reporter what it needs to decide on a rerun (rerun.ts). */
+
+import { writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { inspect } from 'node:util';
 import * as fc from 'fast-check';
 import { afterAll, beforeEach, expect } from 'vitest';
 import { finishAudits, hasMissedDeadline, missedDeadline } from './deadline.ts';
@@ -56,6 +59,17 @@ beforeEach(({ signal, skip, task }) => {
   signal.addEventListener('abort', () => {
     if (signal.reason instanceof Error) missedDeadline(signal.reason);
   });
+});
+
+// A simulation would wait half an hour for the result that an unhandled rejection has lost, and only the end of its worker stops it.
+beforeEach(({ task }) => {
+  if (task.file.projectName !== 'simulation') return undefined;
+  function end(reason: unknown): void {
+    writeSync(2, ` FAIL  ${task.fullName}\n${inspect(reason)}\n`);
+    process.kill(process.pid, 'SIGKILL');
+  }
+  process.once('unhandledRejection', end);
+  return () => process.off('unhandledRejection', end);
 });
 
 if (process.env['PICKET_LOOPBACK_ONLY'] !== undefined) {

@@ -15,7 +15,7 @@ export function guestBeingCopied(
   ledger: Ledger,
   isSelected: (service: string, node: NodeId) => boolean,
 ): string | undefined {
-  for (const { key, value } of ledger.values()) {
+  for (const [key, { value }] of ledger) {
     if (!key.startsWith(GUEST_BACKUPS) || !conforms(Runs, value)) continue;
     const run = value.running.find(({ target }) => target === SNAPSHOT_TARGET);
     if (run === undefined || !isSelected(value.service, run.node)) continue;
