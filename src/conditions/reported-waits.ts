@@ -417,7 +417,9 @@ export const REPORTED_WAITS = {
     area: 'guests',
     render: ({ resource, lastNode, percent }: Named<'resource' | 'lastNode'> & { percent: number }) => ({
       summary: `the snapshot of ${resource} is being copied on ${lastNode}: ${percent} %`,
-      ends: ['the copy is complete. Until then, the snapshot is lost if the guest powers off'],
+      ends: [
+        'the copy is complete, and all nodes are online. Until then, the snapshot is lost if the guest powers off',
+      ],
     }),
   },
   'legacy.wait': {

@@ -179,12 +179,12 @@ export const REPORTED_WARNINGS = {
     severity: 'warning',
     area: 'guests',
     title: ({ resource }) => `the snapshot of ${resource} is incomplete`,
-    impact: ({ resource }) => `${resource} cannot be reverted to it`,
+    impact: ({ resource }) => `a revert of ${resource} may be impossible`,
     render: ({ resource, error }: Named<'resource' | 'error'>) => ({
       cause: error,
       remedies: [
-        advise`to take a snapshot of the present state, run: ${picket('guest', 'snapshot', resource)}`,
-        advise`to delete the incomplete one, run: ${picket('guest', 'snapshot', resource, '--delete')}`,
+        advise`to complete it if it is usable, or else to replace it, run: ${picket('guest', 'snapshot', resource)}`,
+        advise`to delete it, run: ${picket('guest', 'snapshot', resource, '--delete')}`,
       ],
     }),
   },

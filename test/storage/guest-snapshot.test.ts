@@ -139,6 +139,49 @@ test('a copy that starts after its snapshot was replaced writes nothing', async 
   expect(outcomes).toMatchObject([{ ok: false, changes: [] }, { ok: true }]);
 });
 
+test('a copy can be given up while the peer is down, and deleted after its return', async () => {
+  const world = await populatedWorld('drbd');
+  const postponed: Planner[] = [];
+  await succeed(world, guestSnapshot({ postponed }));
+  peerAway(world);
+  expect(await run(world, snapshotDelete())).toMatchObject({
+    ok: false,
+    message: expect.stringContaining('The copy has stopped'),
+  });
+  peerReturns(world);
+  expect((await run(world, postponed[0] ?? expect.fail())).message).toContain('was deleted');
+  await succeed(world, snapshotDelete());
+  expect(contentsOf(world, 'web-s1')).toEqual([]);
+});
+
+test('a complete snapshot is not deleted while the peer is down', async () => {
+  const world = await prepared();
+  peerAway(world);
+  expect(await run(world, snapshotDelete())).toMatchObject({ ok: false, changes: [] });
+});
+
+test('a copy that cannot be kept replicated says so, and the command completes it', async () => {
+  const world = await populatedWorld('drbd');
+  const postponed: Planner[] = [];
+  await succeed(world, guestSnapshot({ postponed }));
+  const { clusterXml } = world;
+  world.clusterXml = clusterXml.replace(
+    '</rm>',
+    '<service name="snapshot-of-web" autostart="0"><script name="x" file="/x"/></service></rm>',
+  );
+  expect((await run(world, postponed[0] ?? expect.fail())).message).toContain('will not be replicated');
+  world.clusterXml = clusterXml;
+  await run(world, guestSnapshot());
+  expect(world.clusterXml).toMatch(/snapshot-of-web.*\n.*web-s1/);
+});
+
+test('the advice excludes a reboot only for a guest that it would power off', async () => {
+  const world = await populatedWorld('drbd');
+  editGuest(world, '</name>', '</name><on_reboot>destroy</on_reboot>');
+  const { message } = await succeed(world, guestSnapshot({ guests: 'all' }));
+  expect(message.match(/Do not reboot \w+/g)).toEqual(['Do not reboot web']);
+});
+
 test('a disk that was never overwritten is not kept', async () => {
   const world = await populatedWorld();
   for (const command of [guestSnapshot({ postponed: [] }), snapshotDelete(true)])

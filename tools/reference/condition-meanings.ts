@@ -193,7 +193,7 @@ export const MEANINGS: Readonly<Record<Code | StateCode, string>> = {
   'standby.draining': 'Services are moving off a node in standby.',
   'status.incomplete': 'The detailed status is unavailable, so other warnings, waits and fences are missing.',
   'snapshot.copying': 'A snapshot is being copied in the background. Commands that would stop or move its guest wait for it.',
-  'snapshot.failed': 'The copy of a snapshot was interrupted, so the guest cannot be reverted to it.',
+  'snapshot.failed': 'The copy of a snapshot was interrupted, or its disks could not be added to cluster.xml.',
   'storage.low': 'A network file system that holds images of guests is full or nearly full.',
   'storage.unavailable': 'Storage that guests use hangs or returns errors on a node that runs none of them.',
   'view.agreeing': 'The nodes are agreeing on a new view.',

@@ -60,7 +60,7 @@ afterEach(async ({ task }) => {
 afterAll(() => hosts?.lab.destroy());
 
 always(
-  'a snapshot has the state of its command, although the guest writes and migrates afterward',
+  'a snapshot has the state of its command, although the guest writes, reboots and migrates afterward',
   async () => {
     const [owner, other] = await ownerOf('web');
     await onBoth('touch /run/hold-convert');
@@ -68,6 +68,10 @@ always(
     // The end of the unit kills all of its processes, like the end of a session.
     await shell('systemd-run --quiet --wait picket guest snapshot web --yes', other);
     const after = await nextTick();
+    const boots = async () => (await lines()).filter(({ word }) => word === 'UP').length;
+    const booted = await boots();
+    await shell('virsh reset web', owner);
+    await expect.poll(boots, POLL).toBeGreaterThan(booted);
     await until('further writes', async () => (await nextTick()) > after + 2 || undefined);
     expect([await codes(owner), await codes(other)]).toEqual([['snapshot.copying'], ['snapshot.copying']]);
     expect(await picket('disk create spare --size 4M')).toMatchObject({ ok: true });
@@ -86,8 +90,12 @@ always('a copy that the end of its guest interrupts is reported, and is never us
   const [owner] = await ownerOf('web');
   await onBoth('touch /run/hold-convert');
   await shell('systemd-run --quiet --wait picket guest snapshot web --yes', owner);
+  const revert = shell('picket guest revert web --yes >/run/waiting.log 2>&1 || echo failed', owner);
+  await expect.poll(() => shell('cat /run/waiting.log || :', owner), POLL).toContain('is being copied');
   await shell('virsh destroy web', owner);
   await onBoth('rm /run/hold-convert');
+  expect(await revert).toContain('failed');
+  expect(await shell('cat /run/waiting.log; rm /run/waiting.log', owner)).toContain('nothing was done');
   await expect.poll(() => codes(), POLL).toEqual(['snapshot.failed']);
   expect((await picket('guest revert web')).error).toContain('is incomplete');
   expect(await picket('guest snapshot web --delete')).toMatchObject({ ok: true });

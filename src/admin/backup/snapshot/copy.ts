@@ -1,4 +1,5 @@
 /** The background part of a snapshot: copies one point in time to the new disks, and only then makes them usable. */
+
 import { parseDefinition } from '#src/admin/storage/copies/definition.ts';
 import { onNewDisks } from '#src/admin/storage/copies/guest-copy.ts';
 import { type Disk, INCOMPLETE } from '#src/admin/storage/designs/design.ts';
@@ -9,6 +10,7 @@ import { runAll } from '#src/admin/storage/plan.ts';
 import { copyPermit } from '#src/admin/storage/snapshot-lock.ts';
 import { type SnapshotRecord, storeSnapshot } from '#src/admin/storage/snapshot-record.ts';
 import { sameJson } from '#src/base/json.ts';
+import { errorMessage } from '#src/base/ports.ts';
 import { renderTree } from '#src/base/xml/tree.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { dataDisks } from '../restore/present-disks.ts';
@@ -66,20 +68,17 @@ export async function copySnapshot(cluster: Cluster, order: CopyOrder, ports: Co
   }
   if (copies.some(({ disk }) => disk.setWritable !== undefined))
     await ports.patiently((current) => replicate(current, order), false);
-  let isReady = false;
-  await ports
-    .patiently(async (current) => {
-      const { inventory, disks } = await complete(current, order, exported);
-      isReady = true;
-      const service = current.config.services.find(
-        ({ id }) => id === guestsOf(current.config).get(order.guest)?.service,
-      );
+  await ports.patiently(async (current) => {
+    const { inventory, disks } = await complete(current, order, exported);
+    const service = current.config.services.find(
+      ({ id }) => id === guestsOf(current.config).get(order.guest)?.service,
+    );
+    try {
       await runAll(idleSteps(inventory, order.guest, idleResources(disks), service));
-    }, true)
-    .catch((error: unknown) => {
-      // A revert also works without the idle service, as long as both nodes are online.
-      if (!isReady) throw error;
-    });
+    } catch (error) {
+      fail(`it is usable, but will not be replicated after a reboot: ${errorMessage(error)}`);
+    }
+  }, true);
 }
 
 interface Copy {

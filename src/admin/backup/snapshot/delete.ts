@@ -68,7 +68,7 @@ export async function planSnapshotDelete(
     warnings: plans.flatMap(({ warnings = [] }) => warnings),
     ...(plans.some(({ destroys }) => destroys !== undefined) && { destroys: 'delete' }),
     result: () => ({
-      ok: true,
+      ok: results().every(({ ok }) => ok),
       message: results()
         .map(({ message }) => message)
         .join('\n'),
@@ -83,6 +83,17 @@ export async function planDeletion(inventory: Inventory, name: string, wouldKeep
   const record = currentRecord(inventory, name, present);
   if (record === undefined && present === undefined) fail(`there is no guest ${name}; see picket guest list`);
   const clearing = await clearWarning(inventory, name);
+  const { absent = [] } = inventory;
+  if (absent.length > 0) {
+    const remedy = `When ${namesOf(absent)} is online, run: picket guest snapshot ${name} --delete`;
+    if (record?.state !== 'copying' || absent.some((node) => node.name === record.copiedBy))
+      return { steps: [], result: () => ({ ok: false, message: `Nothing was deleted. ${remedy}` }) };
+    // The copy would otherwise wait for those nodes, and hold up the commands for its guest.
+    return {
+      steps: [...stopCopy(inventory, name, record), ...clearing],
+      result: () => ({ ok: false, message: `The copy has stopped, but its disks remain. ${remedy}` }),
+    };
+  }
   if (record === undefined)
     return {
       steps: [...clearing, ...idleSteps(inventory, name, [])],

@@ -11,6 +11,7 @@ import { deletionAdvice, type SnapshotRecord, storeSnapshot } from '#src/admin/s
 import { sizeText } from '#src/admin/storage/values.ts';
 import { errorMessage } from '#src/base/ports.ts';
 import { forEachLimited } from '#src/base/queue.ts';
+import { readTree, textAt } from '#src/base/xml/tree.ts';
 import { upgradeRefusal } from '#src/conditions/upgrade.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { PresentGuest } from '../restore/rollback.ts';
@@ -230,6 +231,11 @@ async function discard(inventory: Inventory, name: string): Promise<void> {
   await runAll((await planDeletion(await takeInventory(inventory, inventory.guests), name, false)).steps);
 }
 
+function endsOnReboot(guest: PresentGuest | undefined): boolean {
+  const root = readTree(guest?.stored ?? '');
+  return root !== undefined && textAt(root, 'on_reboot') === 'destroy';
+}
+
 function resultOf(jobs: readonly Job[]): ReturnType<Plan['result']> {
   const guests = jobs.map(({ name: guest, planned, point, error }) =>
     point === undefined || planned === undefined
@@ -249,7 +255,10 @@ function resultOf(jobs: readonly Job[]): ReturnType<Plan['result']> {
     return `The snapshot of ${one.guest} has the state of ${one.time} (${one.consistency}), on ${one.disks.join(', ')}`;
   });
   const advice = [
-    'You can upgrade and reboot the guest now. Do not power it off until picket status no longer shows the copy.',
+    'You can upgrade the guest now. Do not power it off until picket disk list shows its snapshot as ready.',
+    ...jobs
+      .filter(({ point, planned }) => point !== undefined && endsOnReboot(planned?.present))
+      .map(({ name }) => `Do not reboot ${name} until then either, because its <on_reboot> powers it off.`),
     `To return to a snapshot, run: picket guest revert ${only?.guest ?? 'NAME'}`,
     `To delete it, run: picket guest snapshot ${only?.guest ?? 'NAME'} --delete`,
   ];

@@ -33,7 +33,12 @@ export function declareSnapshot(guest: CliCommand): void {
       if (names.length > 0 === (options.all === true)) throw new CliError(EITHER, 2);
       const selected = options.all === true ? undefined : names;
       const run = (planner: Planner) =>
-        runPlanned(command, planner, 'change', selected?.join(' ') ?? '--all');
+        runPlanned(
+          command,
+          planner,
+          options.delete === true ? 'change-degraded' : 'change',
+          selected?.join(' ') ?? '--all',
+        );
       if (options.delete === true) {
         if ((options.pool ?? options.link ?? options.scratch) !== undefined)
           throw new CliError('--delete cannot be combined with --pool, --link or --scratch', 2);
