@@ -194,11 +194,15 @@ export function withoutInheritedRole(
     const own = witnessRole(ledger);
     return ledger.has(WITNESS_ROLE_KEY) && (own.agreed || !own.optional || sameJson(own, role));
   };
-  if (record === undefined || !role.optional || isRoleInvalid(merged)) return merged;
+  const isInvalid = isRoleInvalid(merged);
+  if (record === undefined || !role.optional || (isInvalid && role.independent === undefined)) return merged;
   if (voters.length === 0 || voters.some(remembers)) return merged;
   const { agreed: _, lastVote: _last, nextVote: _next, confirmedIn: _in, independent = [], ...rest } = role;
   const absent = independent.filter((boot) => !members.some(({ incarnation }) => incarnation.boot === boot));
-  const value: WitnessRole = { ...rest, ...(absent.length > 0 && { independent: absent }) };
+  // An invalid record must stay invalid, and grants nothing else.
+  const value: WitnessRole = isInvalid
+    ? { ...(record.value as object), independent: absent }
+    : { ...rest, ...(absent.length > 0 && { independent: absent }) };
   return new Map(merged).set(WITNESS_ROLE_KEY, { ...record, value });
 }
 

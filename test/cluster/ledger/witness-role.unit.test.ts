@@ -148,3 +148,12 @@ test.each<[string, voters: readonly Ledger[], WitnessRole]>([
   const result = withoutInheritedRole(merged, voters, [{ id: 2, incarnation: incarnation(2) }]);
   expect(result.get('witness-role')).toEqual({ ...merged.get('witness-role'), value: expected });
 });
+
+test.each<[object, object]>([
+  [{ lastVote: 5 }, { independent: [boot(1)] }],
+  [{ independent: 'a' }, {}],
+])('a record with %j stays invalid if it comes from a node without a vote', (fault, change) => {
+  const members = [{ id: 2, incarnation: incarnation(2) }];
+  const result = withoutInheritedRole(ledger({ ...OUTDATED, ...fault }), [{ ledger: ledgerOf() }], members);
+  expect(result.get('witness-role')?.value).toEqual({ ...OUTDATED, ...fault, ...change });
+});
