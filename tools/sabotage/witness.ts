@@ -33,6 +33,22 @@ export const WITNESS: readonly Sabotage[] = [
     scenario: 'third-node-restores-no-independence',
   },
   {
+    name: 'removes-an-ended-waiver',
+    what: 'The end of a waiver leaves no record, so a returning node restores the waiver.',
+    rules: ['S1', 'S2'],
+    patches: [{ file: 'cluster/quorum/role-keeper.ts', find: 'current)) : {});', replace: 'current)) : null);' }],
+    seeds: 0,
+    scenario: 'absent-survivor-restores-no-waiver',
+  },
+  {
+    name: 'inherits-a-waiver',
+    what: 'A survivor that has lost its ledger takes an ended waiver from the outdated ledger of another node.',
+    rules: ['S1', 'S2'],
+    patches: [{ file: 'cluster/ledger/witness-role.ts', find: '|| remembers(witnessRole(ledger))', replace: '|| ledger.size >= 0' }],
+    seeds: 0,
+    scenario: 'returning-node-restores-no-forgotten-waiver',
+  },
+  {
     name: 'departure-frees-disk',
     what: 'DRBD resumes without a peer that has left, before that peer has taken its copy down or must have been reset.',
     rules: ['S6'],

@@ -59,6 +59,7 @@ import {
   isWitnessedPair,
   WITNESS_ROLE_KEY,
   withNextVote,
+  withoutForgottenWaiver,
   withoutInheritedRole,
 } from './witness-role.ts';
 
@@ -121,7 +122,8 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
   const combined = withHighestConfig(mergeWithDirectives(proposal, nodes), proposal.acceptances);
   const repaired = withRepairs({ ledger: combined, members: proposal.members, configured: nodes });
   const voters = proposal.acceptances.filter(({ member }) => partnerOf(given.config.nodes, member.id));
-  const base = withoutInheritedRole(withCurrentShutdown(repaired, proposal), voters, proposal.members);
+  const current = withoutForgottenWaiver(withCurrentShutdown(repaired, proposal), proposal.acceptances);
+  const base = withoutInheritedRole(current, voters, proposal.members);
   const input: Merge = {
     ...proposal,
     startUp,

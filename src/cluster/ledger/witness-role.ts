@@ -206,6 +206,24 @@ export function withoutInheritedRole(
   return new Map(merged).set(WITNESS_ROLE_KEY, { ...record, value });
 }
 
+/**
+ * Withdraws a waiver if one of its survivors has no record of it. That node has lost its ledger, and may have been the only
+ * member that knew of the waiver's end. The stamp is kept, as in `withoutInheritedRole`.
+ */
+export function withoutForgottenWaiver(
+  merged: Ledger,
+  members: readonly { readonly member: Member; readonly ledger: Ledger }[],
+): Ledger {
+  const [record, { survivors, independent }] = [merged.get(WITNESS_ROLE_KEY), witnessRole(merged)];
+  if (record === undefined || survivors === undefined || independent === undefined) return merged;
+  const remembers = (own: WitnessRole): boolean =>
+    own.independent !== undefined && sameJson(own.survivors, survivors);
+  if (members.every(({ member, ledger }) => !survivors.includes(member.id) || remembers(witnessRole(ledger))))
+    return merged;
+  const { independent: _, ...value } = record.value as WitnessRole;
+  return new Map(merged).set(WITNESS_ROLE_KEY, { ...record, value });
+}
+
 /** Whether the peer may have waived the witness before this boot, and this node has not ruled that out yet. */
 export function mayBeWaived({ waivable, confirmedIn = [] }: WitnessRole, boot: string): boolean {
   return waivable === true && !confirmedIn.includes(boot);

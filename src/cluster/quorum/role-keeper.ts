@@ -165,8 +165,7 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
 
   /** After a change of cluster.xml, the record is removed once every node has given up its independence. */
   async function remove(): Promise<void> {
-    if (view.members.length < config().nodes.length || agreement.ledger.get(WITNESS_ROLE_KEY)?.value == null)
-      return;
+    if (view.members.length < config().nodes.length || sameJson(witnessRole(agreement.ledger), {})) return;
     if (await store(neutralRole(witnessRole(agreement.ledger), {}))) await store(null);
   }
 
@@ -188,7 +187,8 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
       if (await store(withdrawn)) neutralSince = clock.now();
     } else if (lastContact() < clock.now() - neutralSince) {
       neutralSince = undefined;
-      await store(isWitnessedPair(config()) ? withPair(neutralRole(current, current)) : null);
+      // A removed record would not override the waiver in the ledger of an absent node.
+      await store(isWitnessedPair(config()) ? withPair(neutralRole(current, current)) : {});
     }
   }
 

@@ -12,6 +12,7 @@ import {
   votesWithout,
   type WitnessRole,
   withNextVote,
+  withoutForgottenWaiver,
   withoutInheritedRole,
   witnessRole,
 } from '#src/cluster/ledger/witness-role.ts';
@@ -156,4 +157,21 @@ test.each<[object, object]>([
   const members = [{ id: 2, incarnation: incarnation(2) }];
   const result = withoutInheritedRole(ledger({ ...OUTDATED, ...fault }), [{ ledger: ledgerOf() }], members);
   expect(result.get('witness-role')?.value).toEqual({ ...OUTDATED, ...fault, ...change });
+});
+
+const WITHDRAWN: WitnessRole = { optional: true, survivors: [1] };
+const WAIVED: WitnessRole = { ...WITHDRAWN, independent: [boot(1)] };
+
+test.each<[string, id: number, own: Ledger, WitnessRole]>([
+  ['the survivor has stored it', 1, ledger(WAIVED), WAIVED],
+  ['a returning node has no ledger', 2, ledgerOf(), WAIVED],
+  ['the survivor has lost its ledger', 1, ledgerOf(), WITHDRAWN],
+  ['the survivor has been in a view since that loss', 1, ledger(WITHDRAWN), WITHDRAWN],
+  ['the survivor knows only another waiver', 1, ledger({ ...WAIVED, survivors: [3] }), WITHDRAWN],
+])('the waiver of a new view if %s', (_, id, own, expected) => {
+  const merged = ledger(WAIVED);
+  const result = withoutForgottenWaiver(merged, [
+    { member: { id, incarnation: incarnation(id) }, ledger: own },
+  ]);
+  expect(result.get('witness-role')).toEqual({ ...merged.get('witness-role'), value: expected });
 });
