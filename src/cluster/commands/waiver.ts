@@ -121,7 +121,11 @@ export function createWaiver(deps: WaiverDeps): Waiver {
       return { optional: true, agreed: true, waivable: true, unplugged: peer.id, independent };
     const { agreed, waivable } = witnessRole(membership().agreement.ledger);
     const kept = { ...(agreed && { agreed }), ...(waivable && { waivable }) };
-    return { optional: true, ...kept, survivors: remaining(), independent };
+    // A voter must not lose its quorum with a node that has no vote.
+    const voters = remaining().filter((one) =>
+      config().nodes.some(({ id, votes }) => id === one && votes > 0),
+    );
+    return { optional: true, ...kept, survivors: voters.length > 0 ? voters : remaining(), independent };
   }
 
   async function waive(): Promise<void> {

@@ -40,7 +40,10 @@ export interface WitnessRole {
   readonly waivable?: true;
   /** The node that must stay without power, because neither it nor the witness has a record of a waiver. */
   readonly unplugged?: NodeId;
-  /** The nodes that remained when an operator confirmed all others down. A majority of them has quorum. */
+  /**
+   * The nodes that remained when an operator confirmed all others down. A majority of them has quorum. Nodes without a vote
+   * are listed only if no voter remained.
+   */
   readonly survivors?: readonly NodeId[];
   /** The two voters, if the cluster has further nodes. */
   readonly pair?: readonly NodeId[];
