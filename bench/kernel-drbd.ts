@@ -1,6 +1,6 @@
-/** bench:kernel-drbd measures writes, resyncs and failovers with the kernel's DRBD 8.4. */
+/** bench:kernel-drbd measures writes and failovers with the kernel's DRBD 8.4. */
 import { measureFailover } from './kernel-drbd/failover.ts';
-import { measureResync, measureWrites } from './kernel-drbd/fio.ts';
+import { measureWrites } from './kernel-drbd/fio.ts';
 import { startHosts } from './kernel-drbd/hosts.ts';
 import { options } from './lib/args.ts';
 import { report } from './lib/stats.ts';
@@ -12,14 +12,13 @@ Boot the two emulated hosts of test/vm. Requires root, fio, and the packages tha
   --parts  (all)
       writes    2,048 random writes of 4 KiB over 16 GiB, and sequential writes, on a bare volume, with DRBD's defaults,
                 and with Picket's settings; drbdadm adjust applies all but al-extents during writes
-      resync    the latency of writes to a resyncing disk, while one disk and K disks (30) resync at 200 Mbit/s
-      failover  resuming K devices after a cut of the replication link, and promoting them after a fence, with a script
+      failover  resuming K devices (30) after a cut of the replication link, and promoting them after a fence, with a script
                 and with Picket; the hosts' clocks run at a quarter of their speed, and the times are theirs
 
 A resume is timed from the first suspension, and a promotion from the confirmed fence. cpuSeconds lists the busiest
 processes of the host. The children of kworker are DRBD's handlers.`;
 
-const PARTS = { writes: measureWrites, resync: measureResync, failover: measureFailover };
+const PARTS = { writes: measureWrites, failover: measureFailover };
 const { numbers, lists } = options(HELP, { disks: 30 }, [], { parts: Object.keys(PARTS) });
 const results: Record<string, object> = {};
 for (const [name, measure] of Object.entries(PARTS).filter(([part]) => lists.parts.includes(part))) {

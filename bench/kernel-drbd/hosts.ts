@@ -14,8 +14,8 @@ export const onBoth = (lab: VmLab, script: string): Promise<string[]> =>
   Promise.all(lab.nodes.map((node) => shell(lab, node, script)));
 
 /** A script that runs drbdsetup for all minors concurrently. `{}` in the arguments is the minor. */
-export const forAll = (count: number, args: string, first = 0): string =>
-  `seq ${first} ${count - 1} | xargs -P 0 -I {} drbdsetup ${args}`;
+export const forAll = (count: number, args: string): string =>
+  `seq 0 ${count - 1} | xargs -P 0 -I {} drbdsetup ${args}`;
 
 /** A script that waits until that many devices match the pattern. */
 export const waitFor = (count: number, pattern: string, pause = 1): string =>
@@ -26,7 +26,7 @@ export function logged<T>(name: string, result: T): T {
   return result;
 }
 
-export async function startHosts(count: number, slowdown: number): Promise<VmLab> {
+export async function startHosts(count: number, slowdown: number, deadtime = '10s'): Promise<VmLab> {
   const services = minors(count).map(
     (minor) =>
       `<service name="r${minor}" domain="n1"><drbd name="r${minor}" resource="r${minor}"/></service>`,
@@ -35,7 +35,7 @@ export async function startHosts(count: number, slowdown: number): Promise<VmLab
     rm: `<rm><failoverdomains><failoverdomain name="n1"><failoverdomainnode name="n1"/></failoverdomain></failoverdomains>
       ${services.join('\n')}</rm>`,
     agent: 'fence_ipmi',
-    deadtime: '10s',
+    deadtime,
     slowdown,
     later: true,
     memory: 3_072,

@@ -61,7 +61,7 @@ export interface DrbdModel extends Omit<Drbd, 'query'> {
 export interface ResyncPace {
   /** Estimated minutes remaining at the average rate; undefined if unknown. */
   readonly minutes: number | undefined;
-  /** Seconds since the resync last made progress. */
+  /** Seconds since the resync last made progress. While it waits for its turn, the progress of the others counts. */
   readonly standsStill: number;
 }
 

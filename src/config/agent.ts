@@ -105,7 +105,7 @@ export interface PrerequisiteFault extends Pick<Fault, 'code' | 'stops' | 'cause
   readonly stops: 'start' | 'move' | 'leave';
   /** DRBD's state of the local disk. */
   readonly disk?: string | undefined;
-  readonly resync?: { readonly percent: number | undefined } | undefined;
+  readonly resync?: { readonly percent: number | undefined } | 'waiting' | undefined;
 }
 
 export interface PrerequisiteState {

@@ -185,8 +185,15 @@ export function hasResync({ connections }: DrbdResource): boolean {
   return connections.some(({ resyncs = [] }) => resyncs.length > 0);
 }
 
+/** Whether all resyncs of the resource are paused, as they are in the queue of reporting/resyncs. */
+export function isWaiting({ connections }: DrbdResource): boolean {
+  const all = connections.flatMap(({ resyncs = [] }) => resyncs);
+  return all.length > 0 && all.every(({ state }) => state.startsWith('PausedSync'));
+}
+
 /** The progress is stored in the ledger, so it changes only in steps of ten percent. */
 function resyncOf(resource: DrbdResource): PrerequisiteFault['resync'] {
   const done = resyncDone(resource);
+  if (isWaiting(resource)) return 'waiting';
   return hasResync(resource) ? { percent: done && Math.floor(done / 10) * 10 } : undefined;
 }

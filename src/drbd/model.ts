@@ -18,7 +18,7 @@ import {
   waitAtMost,
 } from '#src/base/ports.ts';
 import { USUAL_PATH } from '#src/base/usual-path.ts';
-import { resyncDone } from './condition.ts';
+import { isWaiting, resyncDone } from './condition.ts';
 import { readClosing } from './proc.ts';
 
 /** DRBD reports a single change in several lines. */
@@ -158,12 +158,16 @@ export function createDrbdModel(
     }
     const now = clock.now();
     const earlier = new Map(progress);
+    const current = new Map(resources.map((one) => [one.name, resyncDone(one)]));
+    const hasQueueMoved = earlier.entries().some(([name, { done }]) => current.get(name) !== done);
     progress.clear();
     for (const resource of resources) {
-      const [done, old] = [resyncDone(resource), earlier.get(resource.name)];
+      const [done, old] = [current.get(resource.name), earlier.get(resource.name)];
       if (done === undefined) continue;
-      const start = old === undefined || done < old.done ? { began: now, from: done } : old;
-      progress.set(resource.name, { ...start, done, moved: done === old?.done ? old.moved : now });
+      const waits = isWaiting(resource);
+      const start = old === undefined || done < old.done || waits ? { began: now, from: done } : old;
+      const moved = done === old?.done && !(waits && hasQueueMoved) ? old.moved : now;
+      progress.set(resource.name, { ...start, done, moved });
     }
   }
 

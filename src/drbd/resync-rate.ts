@@ -25,6 +25,11 @@ export function activityLogExtents(mbits: number): number {
   return Math.min(Math.max((120 * mibPerSecond(mbits)) / 4, DEFAULT_EXTENTS), MAX_EXTENTS);
 }
 
+/** The `c-min-rate` for a link, both in MiB/s. */
+export function busyResyncRate(linkRate: number): number {
+  return Math.max(10, Math.round(linkRate / 20));
+}
+
 /** The options with which the resync of an idle disk fills the link, each as `NAME VALUE;`. */
 export function resyncOptions(mbits: number): Readonly<Record<'disk' | 'net', readonly string[]>> {
   // DRBD accepts at most 4 GiB/s and 131072 buffers.
@@ -37,10 +42,10 @@ export function resyncOptions(mbits: number): Readonly<Record<'disk' | 'net', re
       `resync-rate ${Math.ceil(rate / 3)}M;`,
       `c-max-rate ${rate}M;`,
       // A guest's writes wait behind this data, which takes about 10 ms at the full speed of the link. DRBD applies the
-      // target to each resource, so 30 concurrent resyncs make that 250 ms.
+      // target to each resource, which is why reporting/resyncs runs only a few at a time.
       `c-fill-target ${fill};`,
       // DRBD slows down to this rate while a guest uses the disk. A resync that is already slower is not throttled.
-      `c-min-rate ${Math.max(10, Math.round(rate / 20))}M;`,
+      `c-min-rate ${busyResyncRate(rate)}M;`,
       `al-extents ${activityLogExtents(mbits)};`,
     ],
     net: [`max-buffers ${buffers};`],

@@ -1,10 +1,11 @@
 /** Words the faults of condition.ts, with the commands that fix them. */
 import type { DrbdConnection, DrbdResource, ResyncPace } from '#src/base/ports.ts';
 import type { MigrationProgress, PrerequisiteFault } from '#src/config/agent.ts';
-import { type DrbdFault, hasResync, isConnected, listFaults, resyncDone } from './condition.ts';
+import { type DrbdFault, hasResync, isConnected, isWaiting, listFaults, resyncDone } from './condition.ts';
 
 /** A resync that makes no progress for this long requires an operator. */
 const STALLED_S = 60;
+export const WAITING = 'resync is waiting for its turn';
 
 /** Why the copy of that resource on that node is not ready. */
 export function whyUnready(
@@ -13,8 +14,8 @@ export function whyUnready(
   node: string,
 ): string {
   if (cause !== undefined) return cause;
-  const progress =
-    resync && `resync in progress${resync.percent === undefined ? '' : `, ${resync.percent} %`}`;
+  const percent = typeof resync === 'object' && resync.percent !== undefined ? `, ${resync.percent} %` : '';
+  const progress = resync === 'waiting' ? WAITING : resync && `resync in progress${percent}`;
   switch (code) {
     case 'unknown':
     case 'down':
@@ -52,7 +53,8 @@ export function faultOf(
   faults.push(...client.map((connection) => `the diskless node ${awayText(connection)}`));
   const isResynced = hasResync(resource);
   const isStalled = (pace?.standsStill ?? 0) >= STALLED_S;
-  if (isResynced) faults.push(isStalled ? `resync has stalled (${reconnect(name)})` : 'resync in progress');
+  const activity = isWaiting(resource) ? WAITING : 'resync in progress';
+  if (isResynced) faults.push(isStalled ? `resync has stalled (${reconnect(name)})` : activity);
   if (faults.length === 0) return undefined;
   const reason = faults.join('; ');
   const percent = resyncDone(resource);

@@ -34,6 +34,8 @@ export interface ReportingHost {
   readonly alertsPath: string;
   /** The file that records the progress of the periodic DRBD verification. */
   readonly verifyPath?: string;
+  /** Simulated DRBD devices have no `resync-after`. */
+  readonly queuesResyncs?: boolean;
   /** The resource type of the guests, for the records of their backups. Defaults to `vm`. */
   readonly guestType?: string;
   /** `provenPath` is the file that records which paths through the guests' networks have worked. */

@@ -14,6 +14,7 @@ import { createMigrationChecks } from './migrations/part.ts';
 import { createNetworkProbes } from './networks/part.ts';
 import type { Part, PartContext } from './part.ts';
 import { createReadinessWatch } from './readiness/watch.ts';
+import { createResyncQueue } from './resyncs/part.ts';
 import { createStatus } from './status/part.ts';
 import { createWhy } from './status/why.ts';
 import { createTrials } from './trials/part.ts';
@@ -44,6 +45,7 @@ export const REGISTRY: { readonly [Name in PartName]: (context: PartContext) => 
   guests: createGuestCommands,
   io: createIoWatch,
   verify: createVerification,
+  resyncs: createResyncQueue,
   networks: createNetworkProbes,
   readiness: createReadinessWatch,
   alerts: createAlertMonitor,

@@ -1,10 +1,11 @@
 /** Follows a DRBD resync until the copy is up to date. */
 import { pause } from '#src/base/ports.ts';
+import { isWaiting, resyncDone } from '#src/drbd/condition.ts';
 import type { SurveyedNode } from './designs/design.ts';
 import { type Cluster, fail } from './node.ts';
 import type { Report } from './plan.ts';
 import { progressMeter } from './progress.ts';
-import { copyProblem, readCounters, statusOf } from './tools/drbd.ts';
+import { copyProblem, readCounters, readResources } from './tools/drbd.ts';
 
 const STALLED_MS = 180_000;
 
@@ -15,7 +16,7 @@ interface Resync {
   readonly later?: number;
 }
 
-/** Waits for as long as the resync makes progress. */
+/** Waits for as long as the resync makes progress, or the resyncs that it waits for do. */
 export async function followResync(
   { clock }: Cluster,
   copy: SurveyedNode,
@@ -25,12 +26,15 @@ export async function followResync(
   { total, later }: Resync = {},
 ): Promise<void> {
   let meter: ReturnType<typeof progressMeter> | undefined;
-  let last = { outOfSync: -1, at: clock.now() };
+  let last = { mark: '', at: clock.now() };
   for (;;) {
-    const problem = copyProblem(await statusOf(copy, name));
+    const resources = await readResources(copy);
+    const status = resources.find((one) => one.name === name);
+    const problem = copyProblem(status);
     if (problem === undefined) return;
     const { outOfSync } = await readCounters(copy, name, minors);
-    if (outOfSync !== last.outOfSync) last = { outOfSync, at: clock.now() };
+    const mark = String(status && isWaiting(status) ? resources.map(resyncDone) : outOfSync);
+    if (mark !== last.mark) last = { mark, at: clock.now() };
     if (clock.now() - last.at > STALLED_MS)
       fail(
         `DRBD ${name} is ${problem} on ${copy.name}, and the resync is making no progress. Check the replication link, the firewalls, and journalctl -k`,

@@ -69,6 +69,7 @@ export const PARTS = {
     calls: ['drbd-differences', 'drbd-verify'],
     owns: (key) => key.startsWith(DIFFERENCES),
   },
+  resyncs: { feature: 'the queue of DRBD resyncs', calls: [] },
   networks: { feature: "the check of the guests' networks", calls: ['network-probes'] },
   readiness: { feature: 'the readiness check', calls: [] },
   alerts: { feature: 'alerting', calls: ['alerts'] },
@@ -156,6 +157,7 @@ interface OwnMethods {
   };
   readonly io: object;
   readonly verify: object;
+  readonly resyncs: object;
   readonly networks: object;
   readonly alerts: object;
   readonly diagnostics: HandlersOf<'doctor'> &

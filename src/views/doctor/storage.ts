@@ -4,6 +4,8 @@ import type { DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
 import type { DrbdResource } from '#src/base/ports.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { type Finding, finding } from '#src/conditions/findings.ts';
+import { isWaiting } from '#src/drbd/condition.ts';
+import { WAITING } from '#src/drbd/wording.ts';
 import { drbdProblems, isInSync } from '#src/preflight/storage-problems.ts';
 import { asStep, type HealthyArea } from './finding.ts';
 
@@ -20,12 +22,13 @@ export function drbdFindings(
   return [...problems, ...resyncs];
 }
 
-function resyncFindings(node: string, { name, connections }: DrbdResource): readonly Finding[] {
+function resyncFindings(node: string, resource: DrbdResource): readonly Finding[] {
+  const { name, connections } = resource;
   const resyncs = connections.flatMap(({ resyncs: all = [] }) => all);
   if (resyncs.length === 0) return [];
   const done = resyncs.flatMap((one) => one.done ?? []);
   const progress = done.length === 0 ? '' : `, ${Math.floor(Math.min(...done))} % done`;
-  const text = `DRBD ${name}: resync in progress${progress}`;
+  const text = `DRBD ${name}: ${isWaiting(resource) ? WAITING : 'resync in progress'}${progress}`;
   return [finding('drbd.resyncing', node, text, [asStep(`drbdadm status ${name}`, node)])];
 }
 

@@ -13,7 +13,7 @@ import {
   replicaState,
   withStandAlone,
 } from '#src/drbd/condition.ts';
-import { faultOf } from '#src/drbd/wording.ts';
+import { faultOf, whyUnready } from '#src/drbd/wording.ts';
 
 const PEER: DrbdConnection = {
   name: 'peer',
@@ -266,4 +266,15 @@ test('the progress of a resync is that of its slowest volume, until it has stall
   const resource = { ...WELL, connections: [resyncing(80, 20)] };
   expect(faultOf(resource)?.progress).toEqual({ percent: 20, words: '20 %' });
   expect(faultOf(resource, { minutes: 1, standsStill: 60 })?.progress).toBeUndefined();
+});
+
+test('a paused resync is waiting for its turn', () => {
+  const connections = [{ ...PEER, resyncs: [{ state: 'PausedSyncT', done: 20 }] }];
+  const resource = { ...WELL, disks: ['Inconsistent'], connections };
+  expect(faultOf(resource)).toMatchObject({
+    reason: 'resync is waiting for its turn',
+    progress: { percent: 20 },
+  });
+  const fault = obstacleOf(resource);
+  expect(fault && whyUnready(fault, 'r0', 'n1')).toContain('Inconsistent (resync is waiting for its turn)');
 });

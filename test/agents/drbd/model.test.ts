@@ -8,8 +8,8 @@ import { SILENT } from '#test/host/silent-log.ts';
 
 const NAMES = Array.from({ length: 30 }, (_, index) => `r${index}`);
 
-function resource(name: string, done?: number): DrbdResource {
-  const resyncs = done === undefined ? {} : { resyncs: [{ state: 'SyncSource', done }] };
+function resource(name: string, done?: number, state = 'SyncSource'): DrbdResource {
+  const resyncs = done === undefined ? {} : { resyncs: [{ state, done }] };
   const peer = { name: 'peer', peerId: undefined, state: 'Connected', peerRole: 'Secondary' };
   const connections = [{ ...peer, peerDisks: ['UpToDate'], ...resyncs }];
   return { name, role: 'Primary', suspended: [], disks: ['UpToDate'], connections };
@@ -265,6 +265,17 @@ test('tracks the progress and remaining time of a resync, and detects a stall', 
   }
   expect(watch.pace('r0')?.standsStill).toBe(80);
   expect(watch.pace('r1')).toBeUndefined();
+});
+
+test('a paused resync has stalled only if no other resync makes progress', async () => {
+  const { watch, state, run } = followed();
+  const after = async (ms: number, done: number): Promise<number | undefined> => {
+    await run(ms);
+    state.answer = Promise.resolve([resource('r0', done), resource('r1', 5, 'PausedSyncS')]);
+    await watch.fresh('r1');
+    return watch.pace('r1')?.standsStill;
+  };
+  expect([await after(0, 10), await after(90_000, 20), await after(90_000, 20)]).toEqual([0, 0, 90]);
 });
 
 test.each([

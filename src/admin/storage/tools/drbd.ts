@@ -49,7 +49,7 @@ export async function requireDrbd(node: Node & DrbdState): Promise<DrbdVersion> 
   );
 }
 
-async function readResources(node: Node): Promise<readonly DrbdResource[]> {
+export async function readResources(node: Node): Promise<readonly DrbdResource[]> {
   return (
     parseStatusText(await node.run(['drbdsetup', ...STATUS_ARGS])) ??
     fail(`cannot parse the output of drbdsetup status on ${node.name}`)
