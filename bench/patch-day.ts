@@ -1,9 +1,11 @@
 /** bench:patch-day measures the steps of a monthly upgrade of all guests and both hosts. */
+
 import { RELEASE } from '#test/released/install.ts';
 import { options } from './lib/args.ts';
 import { createBackupHosts } from './lib/backup.ts';
 import { report } from './lib/stats.ts';
 import { measureDrain } from './patch-day/drain.ts';
+import { measureResync } from './patch-day/resync.ts';
 import { measureSequence } from './patch-day/sequence.ts';
 
 const HELP = `Usage: npm run bench:patch-day -- [--parts A,B] [--size M] [--others K]
@@ -15,6 +17,7 @@ Requires root, the packages that npm run test:lab installs, and free space for 3
                 of the small guest's data, a rolling reboot, and the next backup
       current   the same with this checkout
       drain     a drain of guests with realistic memory, against virsh migrate --live
+      resync    a guest's writes while one disk and 30 disks resync on kernel DRBD, as in ${RELEASE.version} and with the queue
       backup    the backup after a restart, a migration and a failover, when 2 % of a file system's files were replaced
   --size    MiB of the small guest's disk; the large one has ten times as much (1024)
   --others  number of further guests (8)
@@ -25,6 +28,7 @@ const PARTS: Readonly<Record<string, (mib: number, others: number) => Promise<ob
   released: (mib, others) => measureSequence(true, { mib, others }),
   current: (mib, others) => measureSequence(false, { mib, others }),
   drain: () => measureDrain({}),
+  resync: () => measureResync(),
   async backup(mib) {
     await using hosts = await createBackupHosts(Math.ceil(mib / 10), 0);
     return await hosts.patchDay();

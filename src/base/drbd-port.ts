@@ -63,6 +63,7 @@ export interface ResyncPace {
   readonly minutes: number | undefined;
   /** Seconds since the resync last made progress. While it waits for its turn, the progress of the others counts. */
   readonly standsStill: number;
+  readonly waits?: boolean;
 }
 
 /** Why a DRBD command failed. Callers decide by the fields, and only display `reason`. */

@@ -56,6 +56,7 @@ interface Progress {
   readonly done: number;
   /** Time of the last progress. */
   readonly moved: Millis;
+  readonly waits: boolean;
 }
 
 export function createDrbdModel(
@@ -167,7 +168,7 @@ export function createDrbdModel(
       const waits = isWaiting(resource);
       const start = old === undefined || done < old.done || waits ? { began: now, from: done } : old;
       const moved = done === old?.done && !(waits && hasQueueMoved) ? old.moved : now;
-      progress.set(resource.name, { ...start, done, moved });
+      progress.set(resource.name, { ...start, done, moved, waits });
     }
   }
 
@@ -218,11 +219,12 @@ export function createDrbdModel(
     pace(name) {
       const found = progress.get(name);
       if (found === undefined) return undefined;
-      const { began, from, done, moved } = found;
+      const { began, from, done, moved, waits } = found;
       const speed = (done - from) / (moved - began);
       return {
         minutes: done > from ? (100 - done) / speed / 60_000 : undefined,
         standsStill: Math.floor((clock.now() - moved) / 1_000),
+        waits,
       };
     },
     listen(name, changed) {

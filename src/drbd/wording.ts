@@ -4,7 +4,7 @@ import type { MigrationProgress, PrerequisiteFault } from '#src/config/agent.ts'
 import { type DrbdFault, hasResync, isConnected, isWaiting, listFaults, resyncDone } from './condition.ts';
 
 /** A resync that makes no progress for this long requires an operator. */
-const STALLED_S = 60;
+export const STALLED_S = 60;
 export const WAITING = 'resync is waiting for its turn';
 
 /** Why the copy of that resource on that node is not ready. */
@@ -53,8 +53,10 @@ export function faultOf(
   faults.push(...client.map((connection) => `the diskless node ${awayText(connection)}`));
   const isResynced = hasResync(resource);
   const isStalled = (pace?.standsStill ?? 0) >= STALLED_S;
-  const activity = isWaiting(resource) ? WAITING : 'resync in progress';
-  if (isResynced) faults.push(isStalled ? `resync has stalled (${reconnect(name)})` : activity);
+  const [activity, remedy] = isWaiting(resource)
+    ? [WAITING, `on both nodes, run: drbdadm resume-sync ${name}; drbdadm adjust ${name}`]
+    : ['resync in progress', reconnect(name)];
+  if (isResynced) faults.push(isStalled ? `resync has stalled (${remedy})` : activity);
   if (faults.length === 0) return undefined;
   const reason = faults.join('; ');
   const percent = resyncDone(resource);

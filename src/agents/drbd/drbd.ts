@@ -15,7 +15,7 @@ import type {
 } from '#src/config/agent.ts';
 import { copyFault, obstacleOf, replicaState } from '#src/drbd/condition.ts';
 import { createHistoryCheck } from '#src/drbd/kernel-log.ts';
-import { faultOf } from '#src/drbd/wording.ts';
+import { faultOf, STALLED_S } from '#src/drbd/wording.ts';
 import { attribute, wrong } from '../mapped/attribute-kinds.ts';
 import { demote, isShared, modelFor, promote, resourceOf, share, takeDown, toolsFor } from './role.ts';
 
@@ -71,6 +71,9 @@ export function createDrbdAgent(): Agent {
 
   async function restore(operation: Operation): Promise<OperationResult> {
     const [model, name] = [modelFor(operation), resourceOf(operation)];
+    // `adjust` removes a resync from the queue of reporting/resyncs, which also repairs a queue that has stalled.
+    const pace = model.pace(name);
+    if (pace?.waits === true && pace.standsStill < STALLED_S) return { ok: true };
     // Each further attempt would leave a process behind that cannot be killed.
     const state = model.isBlocked() ? await model.fresh(name) : undefined;
     if (state !== undefined && 'silent' in state)

@@ -1,7 +1,7 @@
 /**
  * The reporting part that queues the resyncs of this node's DRBD copies. Each running resync fills its own connection, and
- * the guest's writes wait behind that data. The queue is a chain of `resync-after` settings, which the kernel continues
- * without this part. The part reads the chain from the kernel in every round, so it can be restarted at any time.
+ * the guest's writes wait behind that data. The queue is a chain of `resync-after` settings, which the kernel follows.
+ * The part reads the chain from the kernel in every round, so it can be restarted at any time.
  */
 import type { CommandOutcome, Millis } from '#src/base/ports.ts';
 import { USUAL_PATH } from '#src/base/usual-path.ts';
@@ -16,11 +16,6 @@ import { changesFor, isIncoming, nextQueue, type Queue, ROUND_MS } from './queue
 import { parseVolumes, SHOW, STATUS, type Volume } from './volumes.ts';
 
 const IDLE_MS: Millis = 30_000;
-/**
- * With DRBD 8.4, a command for a resource that is being promoted blocks all other commands. A complete copy is therefore
- * changed only while it is known to be connected. DRBD never promotes the target of a resync.
- */
-const CONNECTED_MS: Millis = 1_000;
 
 export function createResyncQueue(context: PartContext): Part<'resyncs'> {
   const { ports, clock, config, ledger, state, log } = context;
@@ -63,7 +58,6 @@ export function createResyncQueue(context: PartContext): Part<'resyncs'> {
     for (const volume of changes) {
       const { resource, minor, after } = volume;
       if (task.stopped.aborted || clock.now() - readAt > ROUND_MS) return;
-      if (!isIncoming(volume) && clock.now() - readAt > CONNECTED_MS) continue;
       const outcome = await drbdsetup(['disk-options', String(minor), `--resync-after=${after}`]);
       if (outcome.kind === 'exited' && outcome.code === 0) continue;
       const error = outcome.kind === 'exited' ? outcome.stderr.trim() : outcome.kind;
@@ -78,16 +72,18 @@ export function createResyncQueue(context: PartContext): Part<'resyncs'> {
     hasOwnOrder ??= (await definitionsHere(ports)).definitions?.some(({ own }) =>
       own.has('disk/resync-after'),
     );
+    if (hasOwnOrder === true) queue = undefined;
+    const readAt = clock.now();
     const volumes = hasOwnOrder === false ? await read() : undefined;
-    queue = volumes && nextQueue(queue, volumes, clock.now());
-    if (queue === undefined) return IDLE_MS;
+    if (volumes === undefined) return IDLE_MS;
+    queue = nextQueue(queue, volumes, clock.now());
     // The previous release reports a waiting resync as stalled.
     const facts = { self: context.self, config: config(), ledger: ledger(), peers: state.peers };
     if (nodesToUpgrade(facts).length > 0) queue = { ...queue, waits: new Map() };
     const changes = changesFor(queue);
-    await apply(changes, queue.at);
+    await apply(changes, readAt);
     if (changes.length > 0 || queue.volumes.some(isIncoming)) return ROUND_MS;
-    queue = undefined;
+    [queue, hasWarned] = [undefined, false];
     return isTarget(context.self) ? ROUND_MS : IDLE_MS;
   }
 

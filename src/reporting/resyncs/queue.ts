@@ -94,9 +94,15 @@ function countWithin(order: readonly Volume[], kib: number): number {
   }).length;
 }
 
-/** The settings to change, in an order that never forms a cycle. */
+/**
+ * The settings to change, in an order that never forms a cycle. A copy that is complete keeps its setting until that pauses
+ * a resync. With DRBD 8.4, a change could otherwise delay its promotion, or wait for a dead peer and block all other commands.
+ */
 export function changesFor({ volumes, waits }: Queue): readonly Volume[] {
-  const released = volumes.filter(({ minor, after }) => after !== NONE && !waits.has(minor));
+  const released = volumes.filter(
+    (one) =>
+      one.after !== NONE && !waits.has(one.minor) && (isRunning(one) || one.state.startsWith('PausedSync')),
+  );
   const linked = [...waits].flatMap(([minor, after]) =>
     volumes.filter((one) => one.minor === minor && one.after !== after).map((one) => ({ ...one, after })),
   );

@@ -19,7 +19,10 @@ export const NONE = -1;
 export const STATUS = ['status', '--verbose', '--statistics'] as const;
 export const SHOW = ['show', 'all'] as const;
 
-/** Returns the volumes that are connected to their only other copy. A wait would also pause the resyncs of a third copy. */
+/**
+ * Returns the volumes that are connected to their only other copy, because a wait would also pause the resyncs of a third.
+ * It omits resources with several volumes: while DRBD 8.4 promotes one, a change of another blocks all commands.
+ */
 export function parseVolumes(status: string, shown: string): readonly Volume[] {
   const settings = new Map(
     shown
@@ -29,22 +32,20 @@ export function parseVolumes(status: string, shown: string): readonly Volume[] {
   return status.split(/^(?=\S)/m).flatMap((block) => {
     const [header = '', ...rest] = block.split(/\s(?=volume:)/);
     const entries = rest.map(fieldsOf);
-    return entries.flatMap(({ volume, minor }) => {
-      const [peer = {}, third] = entries.filter(
-        (one) => one['volume'] === volume && 'replication' in one && one['peer-client'] !== 'yes',
-      );
-      const { replication: state = 'Off', 'resync-suspended': pausedBy = '' } = peer;
-      if (minor === undefined || third !== undefined || state === 'Off') return [];
-      return {
-        resource: header.split(/\s/, 1).join(),
-        minor: Number(minor),
-        state,
-        isHeld: /user|peer/.test(pausedBy),
-        remaining: Number(peer['out-of-sync'] ?? 0),
-        received: Number(peer['received'] ?? 0),
-        after: settings.get(Number(minor)) ?? NONE,
-      };
-    });
+    const [own, another] = entries.filter((one) => 'minor' in one);
+    const [peer = {}, third] = entries.filter((one) => 'replication' in one && one['peer-client'] !== 'yes');
+    const { replication: state = 'Off', 'resync-suspended': pausedBy = '' } = peer;
+    if (own === undefined || (another ?? third) !== undefined || state === 'Off') return [];
+    const minor = Number(own['minor']);
+    return {
+      resource: header.split(/\s/, 1).join(),
+      minor,
+      state,
+      isHeld: /user|peer/.test(pausedBy),
+      remaining: Number(peer['out-of-sync'] ?? 0),
+      received: Number(peer['received'] ?? 0),
+      after: settings.get(minor) ?? NONE,
+    };
   });
 }
 

@@ -275,6 +275,7 @@ test('a paused resync is waiting for its turn', () => {
     reason: 'resync is waiting for its turn',
     progress: { percent: 20 },
   });
+  expect(faultOf(resource, { minutes: undefined, standsStill: 60 })?.reason).toContain('resume-sync');
   const fault = obstacleOf(resource);
   expect(fault && whyUnready(fault, 'r0', 'n1')).toContain('Inconsistent (resync is waiting for its turn)');
 });

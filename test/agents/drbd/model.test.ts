@@ -258,7 +258,7 @@ test('tracks the progress and remaining time of a resync, and detects a stall', 
   await run(60_000);
   state.done = 20;
   await watch.current('r0');
-  expect(watch.pace('r0')).toEqual({ minutes: 8, standsStill: 0 });
+  expect(watch.pace('r0')).toEqual({ minutes: 8, standsStill: 0, waits: false });
   for (let again = 0; again < 8; again += 1) {
     await run(10_000);
     await watch.current('r0');

@@ -46,3 +46,24 @@ test('a monitor sees a role change before DRBD has sent its event', async () => 
   await agent.start(operation);
   expect(await agent.monitor(operation, 0)).toMatchObject({ status: 'running' });
 });
+
+test.each([
+  [{ waits: true, standsStill: 59 }, false],
+  [{ waits: true, standsStill: 60 }, true],
+  [undefined, true],
+])('a restore leaves a resync in its queue, unless that has stalled: %j', async (pace, isAdjusted) => {
+  const calls: string[] = [];
+  const commands = {
+    async run({ args }: { args: string[] }) {
+      calls.push(...args);
+      return { kind: 'exited', code: 0, stdout: '', stderr: '' };
+    },
+  };
+  const ports = { clock: manualClock(), commands };
+  const drbd = {
+    ...createDrbdModel(ports as never, createDrbd(commands as never), SILENT),
+    pace: () => pace,
+  };
+  await createDrbdAgent().prerequisites?.restore(operationWith({ ...ports, drbd }));
+  expect(calls.includes('adjust')).toBe(isAdjusted);
+});

@@ -29,6 +29,7 @@ const equal = (count = 30, disk: Partial<Disk> = {}): Disk[] =>
 function target(disks: Disk[], { option = '', peers = [] as object[], managed = disks.length } = {}) {
   const commands: string[] = [];
   const counts: number[] = [];
+  let failures = 0;
   const isResyncing = ({ left, fault }: Disk): boolean => left > 0 && fault !== 'disconnected';
   const waits = ({ after = -1 }: Disk, other = disks[after]): boolean =>
     other !== undefined && (isResyncing(other) || waits(other));
@@ -49,11 +50,13 @@ function target(disks: Disk[], { option = '', peers = [] as object[], managed = 
     commands.push(line);
     if (line.endsWith('dump-xml'))
       return `<config><resource name="r0"><section name="disk"><option name="${option}"/></section></resource></config>`;
+    if (failures-- > 0) return new Error('busy');
     if (line.includes('status')) return disks.map(status).join('');
     if (line.includes('show')) return disks.map(shown).join('');
     const [minor = -1, after = -1] = line.match(/-?\d+/g)?.map(Number) ?? [];
     for (let next = after; next >= 0; next = disks[next]?.after ?? -1)
       if (next === minor) throw new Error(`${line} forms a cycle`);
+    if (disks[minor]?.left === 0) throw new Error(`${line} changes a complete copy`);
     Object.assign(disks[minor] ?? {}, { after });
     return '';
   });
@@ -91,6 +94,9 @@ function target(disks: Disk[], { option = '', peers = [] as object[], managed = 
     commands,
     typical: () => counts.filter(Boolean).toSorted((a, b) => a - b)[counts.filter(Boolean).length >> 1],
     most: (from: number) => Math.max(...counts.slice(from)),
+    failOnce() {
+      failures = 1;
+    },
     kill: () => part.stop?.(),
     restart() {
       part.stop?.();
@@ -102,12 +108,12 @@ function target(disks: Disk[], { option = '', peers = [] as object[], managed = 
 
 const duration = (disks: Disk[]): Promise<number> => target(disks, { managed: 0 }).run();
 
-test('a few resyncs run at a time, the link stays full, and no setting remains', async () => {
+test('a few resyncs run at a time, the link stays full, and no complete copy is changed', async () => {
   const disks = equal();
   const host = target(disks);
   expect(await host.run()).toBeLessThanOrEqual(1.02 * (await duration(equal())));
   expect(host.most(10)).toBeLessThanOrEqual(6);
-  expect(disks.filter(({ left, after = -1 }) => left > 0 || after >= 0)).toEqual([]);
+  expect(disks.filter(({ left }) => left > 0)).toEqual([]);
   expect(host.commands.filter((line) => line.includes('disk-options')).length).toBeLessThan(3 * disks.length);
   const idle = host.commands.length;
   await host.run(35);
@@ -140,17 +146,27 @@ test.each<Partial<Disk>>([{ limit: 0 }, { fault: 'user' }, { fault: 'peer' }, { 
   },
 );
 
-test('the kernel completes the queue without the part, and a new part removes its settings', async () => {
+test('the kernel completes the queue without the part, and a new part replaces the settings that remain', async () => {
   const disks = equal();
   const host = target(disks);
   await host.run(12);
   host.kill();
   await host.run();
   expect(disks.filter(({ left }) => left > 0)).toEqual([]);
-  Object.assign(disks[10] ?? {}, { left: 1_000 });
+  for (const [minor, disk] of disks.entries()) disk.left = 2_000 - 60 * minor;
   host.restart();
   await host.run();
-  expect(disks.filter(({ after = -1 }) => after >= 0)).toEqual([]);
+  expect(disks.filter(({ left }) => left > 0)).toEqual([]);
+  expect(disks[25]?.doneAt).toBeLessThan(Number(disks[10]?.doneAt));
+});
+
+test('a failed reading changes nothing', async () => {
+  const disks = equal(30, { left: 10_000 });
+  const host = target(disks);
+  await host.run(12);
+  host.failOnce();
+  await host.run(60);
+  expect(host.most(12)).toBeLessThanOrEqual(6);
 });
 
 test('the queue is restored after drbdadm adjust', async () => {
@@ -182,4 +198,10 @@ test('DRBD 9: a diskless peer is ignored, and a volume with three copies is not 
   expect(parseVolumes(status, 'device minor 1;\ndisk { resync-after 0; }')).toEqual([
     { resource: 'r1', minor: 1, state: 'SyncTarget', isHeld: false, remaining: 4, received: 8, after: 0 },
   ]);
+});
+
+test('a resource with several volumes is not queued', () => {
+  const own = (volume: number) => `  volume:${volume} minor:${volume} disk:Inconsistent\n`;
+  const status = `r0 role:Secondary\n${own(0)}${own(1)}  peer connection:Connected\n    volume:0 replication:SyncTarget\n`;
+  expect(parseVolumes(status, '')).toEqual([]);
 });
