@@ -13,6 +13,7 @@ import {
   diskCreate,
   diskGrow,
   diskRemove,
+  drbdSetLink,
   guestRemove,
   nodeRebuild,
   pendingRebuild,
@@ -180,6 +181,14 @@ test('the advice excludes a reboot only for a guest that it would power off', as
   editGuest(world, '</name>', '</name><on_reboot>destroy</on_reboot>');
   const { message } = await succeed(world, guestSnapshot({ guests: 'all' }));
   expect(message.match(/Do not reboot \w+/g)).toEqual(['Do not reboot web']);
+});
+
+test('a change of the replication link skips a copy, and says so', async () => {
+  const world = await populatedWorld('drbd');
+  await succeed(world, guestSnapshot({ postponed: [] }));
+  const { ok, message, changes } = await run(world, drbdSetLink('lan'), { isCopying: true });
+  expect([ok, message]).toEqual([false, expect.stringContaining('web-s1 cannot be moved')]);
+  expect(changes.join()).not.toContain('web-s1');
 });
 
 test('a disk that was never overwritten is not kept', async () => {

@@ -1,4 +1,5 @@
 /** The export of a running guest: its consistency, its refusals, and the events that invalidate it. */
+import { release } from '#src/admin/backup/source/release.ts';
 import { expect, test } from 'vitest';
 import { definitionFile } from '#src/admin/backup/source/contents.ts';
 import { runFile } from '#src/admin/backup/source/protocol.ts';
@@ -42,6 +43,14 @@ test.each<[string, Setup, string, readonly string[], number]>([
     await source.verify();
   },
 );
+
+test('a snapshot excuses a failed liveness check for as long as its copy lasts', async () => {
+  const host = new Host();
+  await exportRunning(host.context, { ...REQUEST, isSnapshot: true });
+  expect(host.record).toMatchObject({ phase: 'copying', excusedUntil: 86_400_000 });
+  await release(host.context, 0);
+  expect(host.record).toMatchObject({ phase: 'over', excusedUntil: 30_000 });
+});
 
 test.each<[string, Setup, string]>([
   ['the agent is not connected', { devices: disk('vda') + agent('disconnected') }, 'does not respond'],
