@@ -121,7 +121,7 @@ export async function createResyncHosts(disks: number, mib: number, megabits: nu
     await until('all services on n1', isStarted, WAIT_MS, undefined, 3_000);
     await onBoth(
       lab,
-      `for _ in $(seq 15); do if vmstat 2 2 | awk 'END { exit $15 < 70 }'; then break; fi; done`,
+      `for _ in $(seq 5); do if vmstat 2 2 | awk 'END { exit $15 < 70 }'; then break; fi; done`,
     );
   }
 
@@ -148,9 +148,10 @@ export async function createResyncHosts(disks: number, mib: number, megabits: nu
     destroy: () => lab.destroy(),
     enableQueue: async () => void (await onBoth(lab, `rm ${SPARE_FILE}`)),
     async invalidate() {
-      await settle();
-      await shell(lab, 'n2', `${forAll(`pause-sync ${peer}`)}; ${forAll('invalidate {}')}`);
+      const commands = [`pause-sync ${peer}`, 'invalidate {}'];
+      await shell(lab, 'n2', commands.map((one) => forAll(one).replace('-P 0', '-P 1')).join('; '));
       await awaitStates('n2', 'PausedSyncT', disks);
+      progress('Copies invalidated');
       await using file = await image('n2');
       for (const minor of minors)
         for (let at = 0; at < mib; at++)
@@ -163,6 +164,7 @@ export async function createResyncHosts(disks: number, mib: number, megabits: nu
         'n2',
         `dmesg -c >>/tmp/dmesg; echo resuming >/dev/kmsg; ${forAll(`resume-sync ${peer}`, first)}`,
       );
+      progress('Resyncs started');
     },
     async durations() {
       const lines = (await shell(lab, 'n2', 'dmesg')).split('\n');
