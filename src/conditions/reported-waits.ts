@@ -415,10 +415,13 @@ export const REPORTED_WAITS = {
   'snapshot.copying': {
     severity: 'info',
     area: 'guests',
-    render: ({ resource, lastNode, percent }: Named<'resource' | 'lastNode'> & { percent: number }) => ({
-      summary: `the snapshot of ${resource} is being copied on ${lastNode}: ${percent} %`,
+    render: ({ resource, lastNode, percent }: Named<'resource' | 'lastNode'> & { percent?: number | undefined }) => ({
+      summary:
+        percent === undefined
+          ? `the snapshot of ${resource} is being prepared on ${lastNode}, and may not have its point in time yet`
+          : `the snapshot of ${resource} is being copied on ${lastNode}: ${percent} %`,
       ends: [
-        'the copy is complete, and all nodes are online. Until then, the snapshot is lost if the guest powers off',
+        'the copy is complete, and all nodes are online. Until then, the snapshot can be lost if the guest powers off',
       ],
     }),
   },

@@ -88,7 +88,7 @@ export function createBackupReporter(
   return {
     async guest(guest, work) {
       const subject = { guest, since: Math.floor(clock.wall()) };
-      let shown = 0;
+      let shown = -1;
       let isOver = false;
       function progress(fraction: number): void {
         const percent = Math.min(100, Math.floor(fraction * 100));

@@ -61,7 +61,7 @@ export function snapshotConditions(
         return condition('snapshot.failed', { resource: guest, error: snapshotError });
       return running.filter(isSnapshot).map((run) => {
         const facts = { resource: guest, lastNode: nodeName(run.node), since: run.since };
-        return condition('snapshot.copying', { ...facts, percent: percentOf({ run, guest }) ?? 0 });
+        return condition('snapshot.copying', { ...facts, percent: percentOf({ run, guest }) });
       });
     },
   );

@@ -36,7 +36,7 @@ async function ownerOf(guest: string): Promise<readonly [owner: string, other: s
 /** Starts the command, lets the copy continue once the command waits for it, and returns the output. */
 async function afterWaiting(command: string, node: string): Promise<string> {
   const done = shell(`picket ${command} >/run/waiting.log 2>&1`, node);
-  await expect.poll(() => shell('cat /run/waiting.log || :', node), POLL).toContain('is being copied');
+  await expect.poll(() => shell('cat /run/waiting.log || :', node), POLL).toContain('Waiting');
   await onBoth('rm /run/hold-convert');
   await done;
   return shell('cat /run/waiting.log; rm /run/waiting.log', node);
@@ -74,6 +74,7 @@ always(
     await expect.poll(boots, POLL).toBeGreaterThan(booted);
     await until('further writes', async () => (await nextTick()) > after + 2 || undefined);
     expect([await codes(owner), await codes(other)]).toEqual([['snapshot.copying'], ['snapshot.copying']]);
+    await expect.poll(() => shell('picket status', other), POLL).toContain('is being copied');
     expect(await picket('disk create spare --size 4M')).toMatchObject({ ok: true });
     expect(await picket('disk remove web-s1')).toMatchObject({ ok: false });
     await afterWaiting(`move web ${other}`, owner);
@@ -91,7 +92,7 @@ always('a copy that the end of its guest interrupts is reported, and is never us
   await onBoth('touch /run/hold-convert');
   await shell('systemd-run --quiet --wait picket guest snapshot web --yes', owner);
   const revert = shell('picket guest revert web --yes >/run/waiting.log 2>&1 || echo failed', owner);
-  await expect.poll(() => shell('cat /run/waiting.log || :', owner), POLL).toContain('is being copied');
+  await expect.poll(() => shell('cat /run/waiting.log || :', owner), POLL).toContain('Waiting');
   await shell('virsh destroy web', owner);
   await onBoth('rm /run/hold-convert');
   expect(await revert).toContain('failed');

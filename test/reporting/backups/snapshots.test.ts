@@ -50,6 +50,19 @@ test('both nodes show the progress, which is neither a problem nor a backup', as
   expect([shown(world, 1), statusOf(world, 1).backups]).toEqual([[], undefined]);
 });
 
+test('the status claims no copy before the point in time', async () => {
+  const world = await cluster();
+  const copy = command(world, ownerOf(world), SNAPSHOT_TARGET);
+  for (const [progress, text] of [
+    [{}, 'is being prepared'],
+    [{ percent: 0 }, 'is being copied'],
+  ] as const) {
+    await copy.report({ guest: 'web', state: 'running', ...progress });
+    await world.run(15_000);
+    for (const node of [1, 2]) expect(shown(world, node)?.[0]?.text).toContain(text);
+  }
+});
+
 test('a stop, a move, a standby and a start are refused until the copy is complete', async () => {
   const world = await cluster();
   const copy = await copying(world);

@@ -39,6 +39,7 @@ export interface CopyPorts {
   /** Runs `work` once all nodes are online, and repeats it after a failure. `isExclusive` excludes the storage commands. */
   patiently(work: (cluster: Cluster) => Promise<void>, isExclusive: boolean): Promise<void>;
   started(point: PointInTime): void;
+  /** The first call follows the point in time. */
   progress(fraction: number): void;
 }
 
@@ -59,6 +60,7 @@ export async function copySnapshot(cluster: Cluster, order: CopyOrder, ports: Co
       if (!sameJson(sizes(point.disks), sizes(order.disks)))
         fail(`the disks of ${order.guest} have changed since the plan was made`);
       ports.started(point);
+      ports.progress(0);
       await ports.inTurn(() => copyDisks(cluster, copies, socket, ports.progress));
     });
   } catch (error) {
@@ -76,7 +78,7 @@ export async function copySnapshot(cluster: Cluster, order: CopyOrder, ports: Co
     try {
       await runAll(idleSteps(inventory, order.guest, idleResources(disks), service));
     } catch (error) {
-      fail(`it is usable, but will not be replicated after a reboot: ${errorMessage(error)}`);
+      fail(`it is usable, but will not be replicated after a reboot: ${errorMessage(error)}. Repeating picket guest snapshot repairs it, and keeps its data`);
     }
   }, true);
 }

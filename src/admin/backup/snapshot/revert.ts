@@ -233,7 +233,7 @@ async function newSwitch(
       wasUsed: true,
     },
     warnings: [
-      `${name} returns to ${stateText(time, !isReverted, inactive)}. Its present data remains only on ${namesOf(replaced)}.`,
+      `${name} returns to ${stateText(time, !isReverted, inactive)}. Its present data remains only on the ${replaced.length === 1 ? 'disk' : 'disks'} ${namesOf(replaced)}.`,
       ...rollbackChanges(inventory, { disks: sizes }, disks, previous, domain),
       ...replaced
         .filter(({ isUncertain }) => isUncertain)

@@ -113,7 +113,7 @@ export async function planSnapshot(
     ],
     warnings: jobs.flatMap(({ name, planned, error }) => {
       if (jobs.length === 1) return planned?.preview.warnings ?? [];
-      return (planned?.preview.warnings ?? [`no snapshot is taken: ${error}`]).map(
+      return (planned?.preview.warnings ?? [`no new snapshot is taken: ${error}`]).map(
         (text) => `${name}: ${text}`,
       );
     }),
@@ -137,7 +137,7 @@ async function planJob(
     job.error = `${name} already has a snapshot of ${earlier.time}${earlier.isReverted ? ', and was reverted to it' : ''}, so no new one was taken. ${deletionAdvice(name)}`;
     job.repairs = await repairSteps(inventory, present, earlier);
   } else if (await isBeingCopied(inventory, name, earlier))
-    job.error = `${name} already has a snapshot that is being copied, so no new one was taken. To delete it, run: picket guest snapshot ${name} --delete`;
+    job.error = `${name} already has a snapshot that is being copied, so no new one was taken. picket status shows its progress. To delete it, run: picket guest snapshot ${name} --delete`;
   else {
     const preview = await copier.preview(name);
     job.planned = {
@@ -251,7 +251,7 @@ function resultOf(jobs: readonly Job[]): ReturnType<Plan['result']> {
   const [first] = guests;
   const only = guests.length === 1 ? first : undefined;
   const lines = guests.map((one) => {
-    if (!one.ok) return only === undefined ? `No snapshot of ${one.guest}: ${one.error}` : one.error;
+    if (!one.ok) return only === undefined ? `No new snapshot of ${one.guest}: ${one.error}` : one.error;
     return `The snapshot of ${one.guest} has the state of ${one.time} (${one.consistency}), on ${one.disks.join(', ')}`;
   });
   const advice = [

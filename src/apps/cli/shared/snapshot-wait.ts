@@ -27,7 +27,7 @@ export async function waitForSnapshot(
     const offline = nodes.find(({ standing }) => standing !== 'member');
     if (offline !== undefined)
       throw new CliError(
-        `nothing was done, because the snapshot of ${guest} cannot be completed while ${offline.name} is offline. To give it up, run: picket guest snapshot ${guest} --delete`,
+        `nothing was done, because the snapshot of ${guest} is completed only when ${offline.name} is online again. Repeat this command then. To give up the snapshot instead, run: picket guest snapshot ${guest} --delete`,
       );
     if (clock.now() - (reportedAt ?? -Infinity) < REPORT_MS) continue;
     reportedAt = clock.now();
