@@ -56,7 +56,7 @@ export async function createResyncHosts(disks: number, mib: number, megabits: nu
   const createVolumes = `modprobe -a drbd dm_mod; dmsetup create --noudevsync --concise '${volumes.join(';')}'`;
   const image = (node: string) => open(`${lab.directory}/nodes/${node}/drbd0`, 'r+');
   const forAll = (command: string, first = 0, last = disks - 1): string =>
-    `seq ${first} ${last} | xargs -P 0 -I {} drbdsetup ${command}`;
+    `seq ${first} ${last} | xargs -I {} drbdsetup ${command}`;
   let peer = '{}';
 
   const awaitStates = (node: string, pattern: string, count: number): Promise<string> =>
@@ -132,8 +132,8 @@ export async function createResyncHosts(disks: number, mib: number, megabits: nu
     await onBoth(lab, 'systemctl set-property --runtime system.slice CPUWeight=1000');
     await Promise.all(lab.nodes.map((node) => startPicket(lab, node)));
     await settle();
-    // The virtual hosts raise the priority of picketd, which would starve the reporter.
-    await onBoth(lab, 'renice -n -10 -p $(pgrep -x picket-reporter)');
+    // The virtual hosts raise the priority of picketd, which would starve the reporter and drbdsetup.
+    await onBoth(lab, 'renice -n 0 -p $(systemctl show --value -p MainPID picket)');
     progress('Services started');
   } catch (error) {
     await lab.destroy();
@@ -148,8 +148,7 @@ export async function createResyncHosts(disks: number, mib: number, megabits: nu
     destroy: () => lab.destroy(),
     enableQueue: async () => void (await onBoth(lab, `rm ${SPARE_FILE}`)),
     async invalidate() {
-      const commands = [`pause-sync ${peer}`, 'invalidate {}'];
-      await shell(lab, 'n2', commands.map((one) => forAll(one).replace('-P 0', '-P 1')).join('; '));
+      await shell(lab, 'n2', `${forAll(`pause-sync ${peer}`)}; ${forAll('invalidate {}')}`);
       await awaitStates('n2', 'PausedSyncT', disks);
       progress('Copies invalidated');
       await using file = await image('n2');

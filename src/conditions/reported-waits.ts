@@ -415,7 +415,11 @@ export const REPORTED_WAITS = {
   'snapshot.copying': {
     severity: 'info',
     area: 'guests',
-    render: ({ resource, lastNode, percent }: Named<'resource' | 'lastNode'> & { percent?: number | undefined }) => ({
+    render: ({
+      resource,
+      lastNode,
+      percent,
+    }: Named<'resource' | 'lastNode'> & { percent?: number | undefined }) => ({
       summary:
         percent === undefined
           ? `the snapshot of ${resource} is being prepared on ${lastNode}, and may not have its point in time yet`

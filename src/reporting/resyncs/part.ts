@@ -16,6 +16,7 @@ import { changesFor, isIncoming, nextQueue, type Queue, ROUND_MS } from './queue
 import { parseVolumes, SHOW, STATUS, type Volume } from './volumes.ts';
 
 const IDLE_MS: Millis = 30_000;
+const OUTDATED_MS: Millis = 10_000;
 
 export function createResyncQueue(context: PartContext): Part<'resyncs'> {
   const { ports, clock, config, ledger, state, log } = context;
@@ -57,7 +58,7 @@ export function createResyncQueue(context: PartContext): Part<'resyncs'> {
   async function apply(changes: readonly Volume[], readAt: Millis): Promise<void> {
     for (const volume of changes) {
       const { resource, minor, after } = volume;
-      if (task.stopped.aborted || clock.now() - readAt > ROUND_MS) return;
+      if (task.stopped.aborted || clock.now() - readAt > OUTDATED_MS) return;
       const outcome = await drbdsetup(['disk-options', String(minor), `--resync-after=${after}`]);
       if (outcome.kind === 'exited' && outcome.code === 0) continue;
       const error = outcome.kind === 'exited' ? outcome.stderr.trim() : outcome.kind;

@@ -1,7 +1,7 @@
 /**
  * Decides which incoming resyncs run, and in which order the others wait. A resync cannot always fill the link, because DRBD
- * throttles it for a busy guest, and accelerates it only gradually. The queue therefore runs as many as it takes to reach the
- * rate of all of them together. Rates are in KiB per ms, which is about MiB/s.
+ * throttles it for a busy guest. The queue therefore counts only the resyncs that are waiting
+ * for data. Rates are in KiB per ms, which is about MiB/s.
  */
 import type { Millis } from '#src/base/ports.ts';
 import { busyResyncRate } from '#src/drbd/resync-rate.ts';
@@ -10,8 +10,6 @@ import { NONE, type Volume } from './volumes.ts';
 export interface Queue {
   readonly at: Millis;
   readonly volumes: readonly Volume[];
-  /** The highest total rate since all resyncs last ran together. */
-  readonly best: number;
   /** The number of resyncs that run, besides those that are stuck, urgent, or about to finish. */
   readonly width: number;
   /** The minors whose guests wrote enough to throttle a resync. */
@@ -23,9 +21,6 @@ export interface Queue {
 export const ROUND_MS: Millis = 3_000;
 /** The other resyncs fill the link while the successor of a finished one accelerates. */
 const LEAST_WIDTH = 3;
-const SUFFICIENT = 0.9;
-/** A queue that is too narrow delays every disk, so it widens quickly and narrows slowly. */
-const [WIDEN, NARROW] = [1.5, 0.97];
 /** DRBD suspends a resync for 100 ms after each 32 KiB of other I/O. */
 const BUSY_RATE = 0.1;
 /** An urgent resync shares the link with the others, so it may not reach even its throttled rate. */
@@ -41,17 +36,15 @@ export function isIncoming(volume: Volume): boolean {
 }
 
 export function nextQueue(before: Queue | undefined, volumes: readonly Volume[], at: Millis): Queue {
-  if (before === undefined)
-    return { at, volumes, best: 0, width: LEAST_WIDTH, busy: new Set(), waits: new Map() };
+  if (before === undefined) return { at, volumes, width: LEAST_WIDTH, busy: new Set(), waits: new Map() };
   const elapsed = at - before.at;
   const earlier = new Map(before.volumes.filter(isIncoming).map((one) => [one.minor, one]));
   const copied = ({ minor, remaining }: Volume): number =>
     Math.max(0, (earlier.get(minor)?.remaining ?? 0) - remaining);
   const rate = sum(volumes.map(copied)) / elapsed;
-  const hasWaited = before.waits.size > 0 || earlier.values().some(isPaused);
-  const best = hasWaited ? Math.max(before.best, rate) : rate;
-  const factor = rate < SUFFICIENT * best ? WIDEN : NARROW;
-  const width = Math.max(LEAST_WIDTH, Math.min(before.width * factor, earlier.size));
+  const throttled = volumes.filter((one) => isRunning(one) && one.pending === 0);
+  // Throttled resyncs also wait for data once they fill the link together, so the queue narrows only gradually.
+  const width = Math.max(before.width - 1, LEAST_WIDTH + throttled.length);
 
   const isBusy = (one: Volume, old = earlier.get(one.minor)): boolean =>
     isPaused(one) &&
@@ -61,19 +54,19 @@ export function nextQueue(before: Queue | undefined, volumes: readonly Volume[],
   const isStuck = (one: Volume): boolean =>
     isRunning(one) && isRunning(earlier.get(one.minor)) && copied(one) === 0;
   const moving = volumes.filter((one) => isIncoming(one) && !isStuck(one));
-  const timeLeft = sum(moving.map(({ remaining }) => remaining)) / best;
+  const timeLeft = sum(moving.map(({ remaining }) => remaining)) / rate;
   // A throttled resync must begin early enough to end with the others.
   const isUrgent = ({ minor, remaining }: Volume): boolean =>
-    busy.has(minor) && MARGIN * (remaining / busyResyncRate(best) + ROUND_MS) > timeLeft;
+    busy.has(minor) && MARGIN * (remaining / busyResyncRate(rate) + ROUND_MS) > timeLeft;
   const order = smallestFirst(
     moving.filter((one) => !isUrgent(one)),
     [...before.waits.keys()],
   );
-  const running = best > 0 ? countWithin(order, best * ROUND_MS) + Math.round(width) : Infinity;
+  const running = rate > 0 ? countWithin(order, rate * ROUND_MS) + width : Infinity;
   const waits = order.flatMap(({ minor }, index) =>
     index < running ? [] : [[minor, order[index - 1]?.minor ?? NONE] as const],
   );
-  return { at, volumes, best, width, busy, waits: new Map(waits) };
+  return { at, volumes, width, busy, waits: new Map(waits) };
 }
 
 /** Resyncs of a similar size keep their places, because each change costs a command. */

@@ -11,6 +11,8 @@ export interface Volume {
   readonly remaining: number;
   /** KiB that the peer has sent, including the guest's writes. */
   readonly received: number;
+  /** The number of requests that the peer has not answered yet. */
+  readonly pending: number;
   /** The minor whose resync this one waits for, or NONE. */
   readonly after: number;
 }
@@ -44,6 +46,7 @@ export function parseVolumes(status: string, shown: string): readonly Volume[] {
       isHeld: /user|peer/.test(pausedBy),
       remaining: Number(peer['out-of-sync'] ?? 0),
       received: Number(peer['received'] ?? 0),
+      pending: Number(peer['pending'] ?? 0),
       after: settings.get(minor) ?? NONE,
     };
   });

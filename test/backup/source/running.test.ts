@@ -1,8 +1,9 @@
 /** The export of a running guest: its consistency, its refusals, and the events that invalidate it. */
-import { release } from '#src/admin/backup/source/release.ts';
+
 import { expect, test } from 'vitest';
 import { definitionFile } from '#src/admin/backup/source/contents.ts';
 import { runFile } from '#src/admin/backup/source/protocol.ts';
+import { release } from '#src/admin/backup/source/release.ts';
 import { exportRunning } from '#src/admin/backup/source/running.ts';
 import { requireScratchSpace } from '#src/admin/backup/source/scratch.ts';
 import {

@@ -20,6 +20,7 @@ interface Disk {
   fault?: 'user' | 'peer' | 'disconnected';
   after?: number;
   received?: number;
+  pending?: number;
   doneAt?: number;
 }
 
@@ -41,7 +42,7 @@ function target(disks: Disk[], { option = '', peers = [] as object[], managed = 
   peer connection:Connected role:Primary congested:no
     volume:0 replication:${isRunning(disk) ? 'SyncTarget' : paused} peer-disk:UpToDate
         resync-suspended:${disk.fault ?? (waits(disk) ? 'dependency' : 'no')}
-        received:${Math.round(1_024 * (disk.received ?? 0))} sent:0 out-of-sync:${Math.ceil(1_024 * disk.left)} pending:0\n\n`;
+        received:${Math.round(1_024 * (disk.received ?? 0))} sent:0 out-of-sync:${Math.ceil(1_024 * disk.left)} pending:${disk.pending ?? 1}\n\n`;
   };
   const shown = ({ after = -1 }: Disk, minor: number): string =>
     `device\t\t\tminor ${minor};\ndisk {\n${after < 0 ? '' : `resync-after    \t${after};\n`}}\n`;
@@ -78,6 +79,7 @@ function target(disks: Disk[], { option = '', peers = [] as object[], managed = 
       for (const [index, disk] of running.entries()) {
         const mib = Math.min(free / (running.length - index), disk.limit ?? LINK, disk.left);
         free -= mib;
+        disk.pending = Number(mib === 0 || mib !== disk.limit);
         Object.assign(disk, { left: disk.left - mib, received: (disk.received ?? 0) + mib });
         if (disk.left === 0) disk.doneAt = counts.length;
       }
@@ -196,7 +198,16 @@ test('DRBD 9: a diskless peer is ignored, and a volume with three copies is not 
     `r${minor} node-id:0 role:Secondary\n  volume:0 minor:${minor} disk:Inconsistent client:no\n${third}${peer('n2', 'SyncTarget')}\n`;
   const status = resource(1, peer('n3', 'Established', 'yes')) + resource(2, peer('n3', 'PausedSyncT'));
   expect(parseVolumes(status, 'device minor 1;\ndisk { resync-after 0; }')).toEqual([
-    { resource: 'r1', minor: 1, state: 'SyncTarget', isHeld: false, remaining: 4, received: 8, after: 0 },
+    {
+      resource: 'r1',
+      minor: 1,
+      state: 'SyncTarget',
+      isHeld: false,
+      remaining: 4,
+      received: 8,
+      pending: 0,
+      after: 0,
+    },
   ]);
 });
 
