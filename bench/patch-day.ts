@@ -17,7 +17,8 @@ Requires root, the packages that npm run test:lab installs, and free space for 3
                 of the small guest's data, a rolling reboot, and the next backup
       current   the same with this checkout
       drain     a drain of guests with realistic memory, against virsh migrate --live
-      resync    a guest's writes while one disk and 30 disks resync on kernel DRBD, as in ${RELEASE.version} and with the queue
+      resync    a guest's writes while one disk and 30 disks resync on kernel DRBD, as in ${RELEASE.version} and with the queue;
+                then resyncs with a hung, a paused and a disconnected disk, and a power loss
       backup    the backup after a restart, a migration and a failover, when 2 % of a file system's files were replaced
   --size    MiB of the small guest's disk; the large one has ten times as much (1024)
   --others  number of further guests (8)
@@ -28,7 +29,7 @@ const PARTS: Readonly<Record<string, (mib: number, others: number) => Promise<ob
   released: (mib, others) => measureSequence(true, { mib, others }),
   current: (mib, others) => measureSequence(false, { mib, others }),
   drain: () => measureDrain({}),
-  resync: () => measureResync(),
+  resync: () => measureResync({ faults: true }),
   async backup(mib) {
     await using hosts = await createBackupHosts(Math.ceil(mib / 10), 0);
     return await hosts.patchDay();
