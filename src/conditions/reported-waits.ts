@@ -422,7 +422,7 @@ export const REPORTED_WAITS = {
     }: Named<'resource' | 'lastNode'> & { percent?: number | undefined }) => ({
       summary:
         percent === undefined
-          ? `the snapshot of ${resource} is being prepared on ${lastNode}, and may not have its point in time yet`
+          ? `the snapshot of ${resource} is in progress on ${lastNode}, and may not have its point in time yet`
           : `the snapshot of ${resource} is being copied on ${lastNode}: ${percent} %`,
       ends: [
         'the copy is complete, and all nodes are online. Until then, the snapshot can be lost if the guest powers off',

@@ -183,8 +183,8 @@ export const REPORTED_WARNINGS = {
     render: ({ resource, error }: Named<'resource' | 'error'>) => ({
       cause: error,
       remedies: [
-        advise`to take a snapshot of the present state while all nodes are online, run: ${picket('guest', 'snapshot', resource)}`,
-        advise`to delete the incomplete one while all nodes are online, run: ${picket('guest', 'snapshot', resource, '--delete')}`,
+        advise`to repair it if it is usable, or else to replace it with the present state, run this while all nodes are online: ${picket('guest', 'snapshot', resource)}`,
+        advise`to give it up instead, run: ${picket('guest', 'snapshot', resource, '--delete')}`,
       ],
     }),
   },

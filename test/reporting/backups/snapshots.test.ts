@@ -54,7 +54,7 @@ test('the status claims no copy before the point in time', async () => {
   const world = await cluster();
   const copy = command(world, ownerOf(world), SNAPSHOT_TARGET);
   for (const [progress, text] of [
-    [{}, 'is being prepared'],
+    [{}, 'may not have its point in time'],
     [{ percent: 0 }, 'is being copied'],
   ] as const) {
     await copy.report({ guest: 'web', state: 'running', ...progress });

@@ -79,7 +79,7 @@ export async function copySnapshot(cluster: Cluster, order: CopyOrder, ports: Co
       await runAll(idleSteps(inventory, order.guest, idleResources(disks), service));
     } catch (error) {
       fail(
-        `it is usable, but will not be replicated after a reboot: ${errorMessage(error)}. Repeating picket guest snapshot repairs it, and keeps its data`,
+        `it is usable, but will not be replicated after a reboot: ${errorMessage(error)}`,
       );
     }
   }, true);
