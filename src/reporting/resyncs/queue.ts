@@ -1,7 +1,7 @@
 /**
  * Decides which incoming resyncs run, and in which order the others wait. A resync cannot always fill the link, because DRBD
- * throttles it for a busy guest. The queue therefore counts only the resyncs that are waiting
- * for data. Rates are in KiB per ms, which is about MiB/s.
+ * throttles it for a busy guest. The queue therefore counts only the resyncs that are waiting for data.
+ * Rates are in KiB per ms, which is about MiB/s.
  */
 import type { Millis } from '#src/base/ports.ts';
 import { busyResyncRate } from '#src/drbd/resync-rate.ts';

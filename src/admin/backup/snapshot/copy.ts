@@ -78,9 +78,7 @@ export async function copySnapshot(cluster: Cluster, order: CopyOrder, ports: Co
     try {
       await runAll(idleSteps(inventory, order.guest, idleResources(disks), service));
     } catch (error) {
-      fail(
-        `it is usable, but will not be replicated after a reboot: ${errorMessage(error)}`,
-      );
+      fail(`it is usable, but will not be replicated after a reboot: ${errorMessage(error)}`);
     }
   }, true);
 }

@@ -89,7 +89,9 @@ export async function planDeletion(inventory: Inventory, name: string, wouldKeep
     if (record === undefined || (record.state !== 'copying' && clearing.length === 0))
       return { steps: [], result: () => ({ ok: false, message: `Nothing was deleted. ${remedy}` }) };
     // The copy would otherwise wait for those nodes, and hold up the commands for its guest. In its last step, the record no longer names its node.
-    const stops = inventory.nodes.flatMap((node) => stopCopy(inventory, name, { ...record, copiedBy: node.name }));
+    const stops = inventory.nodes.flatMap((node) =>
+      stopCopy(inventory, name, { ...record, copiedBy: node.name }),
+    );
     return {
       steps: [...stops, ...clearing],
       result: () => ({ ok: false, message: `The copy has stopped, but its disks remain. ${remedy}` }),
