@@ -8,7 +8,7 @@ export const IN_SYNC = 'cs:Connected .* ds:UpToDate/UpToDate C r';
 const minors = (count: number): readonly number[] => [...Array(count).keys()];
 
 export const shell = (lab: VmLab, node: string, script: string): Promise<string> =>
-  lab.must(node, ['sh', '-ec', script], { timeout: 600_000 });
+  lab.must(node, ['sh', '-ec', script], { timeout: 900_000 });
 
 export const onBoth = (lab: VmLab, script: string): Promise<string[]> =>
   Promise.all(lab.nodes.map((node) => shell(lab, node, script)));

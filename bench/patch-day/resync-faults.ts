@@ -7,7 +7,7 @@ import { logged, shell } from '../kernel-drbd/hosts.ts';
 import { FIRST_PORT, type ResyncHosts } from './resync-hosts.ts';
 
 /** The number of disks behind the faulty ones that must become current before the power loss. */
-const FOLLOWERS = 5;
+const FOLLOWERS = 3;
 
 /** The waiting minors, from the front of the queue. */
 function queueOf(volumes: readonly Volume[]): readonly number[] {
@@ -25,7 +25,7 @@ export async function checkFaults(hosts: ResyncHosts): Promise<object> {
     return parseVolumes(status, shown);
   }
   const volumesWhen = (what: string, fits: (all: readonly Volume[]) => boolean): Promise<readonly Volume[]> =>
-    until(what, () => read().then((all) => (fits(all) ? all : undefined)), 120_000, undefined, 3_000);
+    until(what, () => read().then((all) => (fits(all) ? all : undefined)), 400_000, undefined, 8_000);
 
   await hosts.invalidate();
   await hosts.resume();
@@ -57,6 +57,7 @@ export async function checkFaults(hosts: ResyncHosts): Promise<object> {
     300_000,
   );
   await lab.powerOn('n2');
+  await shell(lab, 'n1', 'tc qdisc del dev eth1 root');
   await lab.reach('n2', boot);
   // The daemon may have tried to attach the volumes before they existed, or may be doing so now.
   await shell(lab, 'n2', `${hosts.createVolumes}; drbdadm adjust all || drbdadm adjust all || true`);

@@ -34,7 +34,7 @@ export interface ResyncOptions {
 export async function measureResync({
   disks = 30,
   mib = 16,
-  megabits = 100,
+  megabits = 40,
   faults = false,
 }: ResyncOptions = {}): Promise<ResyncResult> {
   const hosts = await createResyncHosts(disks, mib, megabits);
@@ -77,10 +77,10 @@ packages that npm run test:lab installs.
 
   --disks N     number of disks (30)
   --mib M       data of each disk, a multiple of 16 (16)
-  --megabits R  speed of the link (100)
+  --megabits R  speed of the link (40)
   --faults      also resync with a hung, a paused and a disconnected disk, and cut the power of the target`;
 
 if (import.meta.main) {
-  const { numbers, flags } = options(HELP, { disks: 30, mib: 16, megabits: 100 }, ['faults']);
+  const { numbers, flags } = options(HELP, { disks: 30, mib: 16, megabits: 40 }, ['faults']);
   report({ bench: 'resync', ...numbers, ...(await measureResync({ ...numbers, ...flags })) });
 }
