@@ -44,7 +44,7 @@ export const WITNESS: readonly Sabotage[] = [
     name: 'inherits-a-waiver',
     what: 'A survivor that has lost its ledger takes an ended waiver from the outdated ledger of another node.',
     rules: ['S1', 'S2'],
-    patches: [{ file: 'cluster/ledger/witness-role.ts', find: '|| remembers(witnessRole(ledger))', replace: '|| ledger.size >= 0' }],
+    patches: [{ file: 'cluster/ledger/witness-role.ts', find: '=> remembers(witnessRole(ledger))', replace: '=> ledger.size >= 0' }],
     seeds: 0,
     scenario: 'returning-node-restores-no-forgotten-waiver',
   },

@@ -211,7 +211,8 @@ export function withoutInheritedRole(
 
 /**
  * Withdraws a waiver if one of its survivors has no record of it. That node has lost its ledger, and may have been the only
- * member that knew of the waiver's end. The stamp is kept, as in `withoutInheritedRole`.
+ * member that knew of the waiver's end. Survivors that have quorum without it keep the waiver. The stamp is kept, as in
+ * `withoutInheritedRole`.
  */
 export function withoutForgottenWaiver(
   merged: Ledger,
@@ -221,8 +222,9 @@ export function withoutForgottenWaiver(
   if (record === undefined || survivors === undefined || independent === undefined) return merged;
   const remembers = (own: WitnessRole): boolean =>
     own.independent !== undefined && sameJson(own.survivors, survivors);
-  if (members.every(({ member, ledger }) => !survivors.includes(member.id) || remembers(witnessRole(ledger))))
-    return merged;
+  const present = members.filter(({ member }) => survivors.includes(member.id));
+  const certain = present.filter(({ ledger }) => remembers(witnessRole(ledger))).length;
+  if (certain === present.length || 2 * certain > survivors.length) return merged;
   const { independent: _, ...value } = record.value as WitnessRole;
   return new Map(merged).set(WITNESS_ROLE_KEY, { ...record, value });
 }

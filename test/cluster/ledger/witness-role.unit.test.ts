@@ -175,3 +175,15 @@ test.each<[string, id: number, own: Ledger, WitnessRole]>([
   ]);
   expect(result.get('witness-role')).toEqual({ ...merged.get('witness-role'), value: expected });
 });
+
+test.each([
+  [[1, 2], true],
+  [[1], false],
+])('whether the survivors %j keep their waiver when the third returns without a ledger', (ids, isKept) => {
+  const merged = ledger({ optional: true, survivors: [1, 2, 3], independent: [1, 2, 3].map(boot) });
+  const members = [...ids, 3].map((id) => ({
+    member: { id, incarnation: incarnation(id) },
+    ledger: id === 3 ? ledgerOf() : merged,
+  }));
+  expect('independent' in witnessRole(withoutForgottenWaiver(merged, members))).toBe(isKept);
+});
