@@ -54,7 +54,7 @@ export function faultOf(
   const isResynced = hasResync(resource);
   const isStalled = (pace?.standsStill ?? 0) >= STALLED_S;
   const [activity, remedy] = isWaiting(resource)
-    ? [WAITING, `on both nodes, run: drbdadm resume-sync ${name}; drbdadm adjust ${name}`]
+    ? [WAITING, `on both nodes, run: drbdadm resume-sync ${name}`]
     : ['resync in progress', reconnect(name)];
   if (isResynced) faults.push(isStalled ? `resync has stalled (${remedy})` : activity);
   if (faults.length === 0) return undefined;
