@@ -178,7 +178,7 @@ export const REPORTED_WARNINGS = {
   'snapshot.failed': {
     severity: 'warning',
     area: 'guests',
-    title: ({ resource }) => `the snapshot of ${resource} is incomplete`,
+    title: ({ resource }) => `the snapshot of ${resource} did not finish`,
     impact: ({ resource }) => `a revert of ${resource} may be impossible`,
     render: ({ resource, error }: Named<'resource' | 'error'>) => ({
       cause: error,

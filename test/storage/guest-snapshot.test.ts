@@ -155,6 +155,20 @@ test('a copy can be given up while the peer is down, and deleted after its retur
   expect(contentsOf(world, 'web-s1')).toEqual([]);
 });
 
+test('a copy on the node that is down is not reported as stopped', async () => {
+  const world = await populatedWorld('drbd');
+  await succeed(world, guestSnapshot({ postponed: [] }));
+  for (const host of world.hosts) {
+    const [path, file] = recordOn(host);
+    putFile(host.files, path, file.content.replace('"copiedBy":"node1"', '"copiedBy":"node2"'));
+  }
+  peerAway(world);
+  expect(await run(world, snapshotDelete())).toMatchObject({
+    changes: [],
+    message: expect.stringContaining('Nothing was deleted'),
+  });
+});
+
 test('a complete snapshot is not deleted while the peer is down', async () => {
   const world = await prepared();
   peerAway(world);

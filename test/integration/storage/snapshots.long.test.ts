@@ -75,6 +75,7 @@ always(
     await until('further writes', async () => (await nextTick()) > after + 2 || undefined);
     expect([await codes(owner), await codes(other)]).toEqual([['snapshot.copying'], ['snapshot.copying']]);
     await expect.poll(() => shell('picket status', other), POLL).toContain('is being copied');
+    expect(await shell('picket disk list', other)).toMatch(/web-s1 .*copying.*\nweb .*copying/s);
     expect(await picket('disk create spare --size 4M')).toMatchObject({ ok: true });
     expect(await picket('disk remove web-s1')).toMatchObject({ ok: false });
     await afterWaiting(`move web ${other}`, owner);

@@ -41,9 +41,13 @@ export function requireIdle(inventory: Inventory, guest: string, disk: Disk): vo
 }
 
 /** Ends the status of a copy that has failed or was stopped. */
-export async function clearWarning({ client, clock }: Cluster, guest: string): Promise<readonly Step[]> {
+export async function clearWarning(
+  { client, clock }: Cluster,
+  guest: string,
+  codes = ['snapshot.copying', 'snapshot.failed'],
+): Promise<readonly Step[]> {
   const { conditions = [] } = await client.status();
-  if (!conditions.some(({ code, resource }) => code.startsWith('snapshot.') && resource === guest)) return [];
+  if (!conditions.some(({ code, resource }) => codes.includes(code) && resource === guest)) return [];
   const report = { guest, target: SNAPSHOT_TARGET, state: 'done', pid: 0, startTicks: 0, since: 0 } as const;
   const run = () => retryTemporary(clock, () => client.backups.report(report));
   return [{ text: `Remove the snapshot of ${guest} from the status`, run }];
@@ -77,26 +81,36 @@ export async function planSnapshotDelete(
   };
 }
 
+/** While a node is down, a copy would wait for it, and hold up the commands for its guest. */
+async function planStop(
+  inventory: Inventory,
+  name: string,
+  record: SnapshotRecord | undefined,
+): Promise<Plan> {
+  const remedy = `When ${namesOf(inventory.absent ?? [])} is online, run: picket guest snapshot ${name} --delete`;
+  const clearing = await clearWarning(inventory, name, ['snapshot.copying']);
+  // In its last step, the record no longer names the node of the copy.
+  const nodes = inventory.nodes.filter((node) =>
+    record?.copiedBy === undefined ? clearing.length > 0 : record.copiedBy === node.name,
+  );
+  if (record === undefined || nodes.length === 0)
+    return { steps: [], result: () => ({ ok: false, message: `Nothing was deleted. ${remedy}` }) };
+  return {
+    steps: [
+      ...nodes.flatMap((node) => stopCopy(inventory, name, { ...record, copiedBy: node.name })),
+      ...clearing,
+    ],
+    result: () => ({ ok: false, message: `The copy has stopped, but its disks remain. ${remedy}` }),
+  };
+}
+
 export async function planDeletion(inventory: Inventory, name: string, wouldKeep: boolean): Promise<Plan> {
   const present = await findGuest(inventory, name);
   requireNotHeld(present);
   const record = currentRecord(inventory, name, present);
   if (record === undefined && present === undefined) fail(`there is no guest ${name}; see picket guest list`);
+  if (inventory.absent?.length) return planStop(inventory, name, record);
   const clearing = await clearWarning(inventory, name);
-  const { absent = [] } = inventory;
-  if (absent.length > 0) {
-    const remedy = `When ${namesOf(absent)} is online, run: picket guest snapshot ${name} --delete`;
-    if (record === undefined || (record.state !== 'copying' && clearing.length === 0))
-      return { steps: [], result: () => ({ ok: false, message: `Nothing was deleted. ${remedy}` }) };
-    // The copy would otherwise wait for those nodes, and hold up the commands for its guest. In its last step, the record no longer names its node.
-    const stops = inventory.nodes.flatMap((node) =>
-      stopCopy(inventory, name, { ...record, copiedBy: node.name }),
-    );
-    return {
-      steps: [...stops, ...clearing],
-      result: () => ({ ok: false, message: `The copy has stopped, but its disks remain. ${remedy}` }),
-    };
-  }
   if (record === undefined)
     return {
       steps: [...clearing, ...idleSteps(inventory, name, [])],

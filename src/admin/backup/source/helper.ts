@@ -32,7 +32,9 @@ export async function exportGuest(
   const { guest, stopped, storage = [], dryRun } = request;
   const context =
     (await lock(guest, LOCK_SECONDS)) ??
-    fail('a snapshot or another backup of the guest is in progress, or is still waiting to thaw it');
+    fail(
+      'a snapshot or another backup of the guest is in progress, or is still waiting to thaw it. Try again when picket status no longer shows it',
+    );
   await release(context, RELEASE_MS);
   const over = new AbortController();
   try {

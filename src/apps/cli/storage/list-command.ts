@@ -1,21 +1,39 @@
 /** `picket disk list`. */
-import { type Disk, hasTag, isIncomplete, OWNED } from '#src/admin/storage/designs/design.ts';
-import { type Inventory, takeInventory, usersOf } from '#src/admin/storage/inventory.ts';
+import { hasTag, isIncomplete, OWNED } from '#src/admin/storage/designs/design.ts';
+import { takeInventory, usersOf } from '#src/admin/storage/inventory.ts';
 import type { Cluster } from '#src/admin/storage/node.ts';
-import { type SnapshotRecord, snapshotWith } from '#src/admin/storage/snapshot-record.ts';
+import {
+  type SnapshotRecord,
+  type StoredSnapshot,
+  snapshotWith,
+} from '#src/admin/storage/snapshot-record.ts';
 import { sizeText } from '#src/admin/storage/values.ts';
 import { oneLine } from '#src/base/safe-text.ts';
 import { headings, print, printError, printJson, tableText } from '../shared/terminal.ts';
 
 export async function listDisks(cluster: Cluster, json: boolean): Promise<number> {
-  const inventory = await takeInventory(cluster);
+  const [inventory, { conditions = [] }] = await Promise.all([
+    takeInventory(cluster),
+    cluster.client.status(),
+  ]);
+  const snapshotState = ({ guest, record }: StoredSnapshot): string =>
+    conditions.some(({ code, resource }) => code === 'snapshot.copying' && resource === guest)
+      ? 'copying'
+      : stateOf(record);
   const pools = inventory.pools.map(({ name, design, free }) => ({ name, design, freeBytes: free }));
   const disks = inventory.disks
     .toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }))
     .map((disk) => {
       const { name, design, pool, path, size: bytes, problem = null } = disk;
       const health = disk.isMissing ? 'missing' : problem === null ? 'ok' : 'degraded';
-      const state = isIncomplete(disk) ? 'incomplete' : health;
+      const stored = snapshotWith(inventory.snapshots, disk);
+      const snapshot = stored && {
+        guest: stored.guest,
+        time: stored.record?.time || null,
+        state: snapshotState(stored),
+      };
+      const unfinished = snapshot?.state === 'copying' ? 'copying' : 'incomplete';
+      const state = isIncomplete(disk) ? unfinished : health;
       return {
         name,
         design,
@@ -26,7 +44,7 @@ export async function listDisks(cluster: Cluster, json: boolean): Promise<number
         problem,
         createdByPicket: hasTag(disk, OWNED),
         ...usersOf(inventory, disk),
-        snapshot: snapshotOf(inventory, disk),
+        snapshot: snapshot ?? null,
       };
     });
   if (json) printJson({ disks, pools });
@@ -46,11 +64,13 @@ export async function listDisks(cluster: Cluster, json: boolean): Promise<number
         ? `There are no disks${inventory.unavailable?.size ? ' in the available pools' : ''}.`
         : table(['Disk', 'Size', 'Pool', 'Path', 'Used by', 'State'], rows),
     );
-    const snapshots = inventory.snapshots.map(({ guest, record }) => [
-      guest,
-      record?.time.replace(/\.\d+Z$/, 'Z') ?? '',
-      sizeText(disks.reduce((sum, { snapshot, bytes }) => sum + (snapshot?.guest === guest ? bytes : 0), 0)),
-      stateOf(record),
+    const snapshots = inventory.snapshots.map((one) => [
+      one.guest,
+      one.record?.time.replace(/\.\d+Z$/, 'Z') ?? '',
+      sizeText(
+        disks.reduce((sum, { snapshot, bytes }) => sum + (snapshot?.guest === one.guest ? bytes : 0), 0),
+      ),
+      snapshotState(one),
     ]);
     if (snapshots.length > 0) print(`\n${table(['Snapshot of', 'Time', 'Size', 'State'], snapshots)}`);
     const free = pools.map(({ name, design, freeBytes }) => [name, design, sizeText(freeBytes)]);
@@ -66,14 +86,6 @@ function stateOf(record: SnapshotRecord | undefined): string {
   if (record.leaving !== undefined) return 'switching';
   if (record.isReverted) return 'reverted';
   return record.inactive.wasUsed ? 'undone' : 'ready';
-}
-
-function snapshotOf(
-  { snapshots }: Inventory,
-  disk: Disk,
-): { readonly guest: string; readonly time: string | null; readonly state: string } | null {
-  const { guest, record } = snapshotWith(snapshots, disk) ?? {};
-  return guest === undefined ? null : { guest, time: record?.time || null, state: stateOf(record) };
 }
 
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
