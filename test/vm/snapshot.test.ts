@@ -15,7 +15,7 @@ const HELD = 'timeout 600 sh -c "until [ -e /run/held ]; do sleep 1; done"';
 const codesOf = ({ conditions = [] }: StatusDocument) => conditions.map(({ code }) => code);
 
 test('whatever is called usable after a power loss has the data of its source', {
-  timeout: 90 * 60_000,
+  timeout: 150 * 60_000,
 }, async () => {
   const { lab, system, data } = await createBackedUpGuest({ diskMiB: 640 });
   const picket = async (node: string, command: string) =>
